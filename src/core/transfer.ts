@@ -20,7 +20,8 @@ import { Lease } from "./lease.ts";
 import { withLabel } from "./owner-value.ts";
 import type { Held, ReleaseOutcome } from "./release.ts";
 import { askAll, awaitDecision, limitOf } from "./asking.ts";
-import { isVote, Round } from "./round.ts";
+import { isVote } from "./replies.ts";
+import { Round } from "./round.ts";
 import { deadlineOf, type Rules, tally } from "./rules.ts";
 import { canHold, type EndedValue, followDeletes, isUnderWay, sendDeletes, undo } from "./undo.ts";
 

@@ -1,11 +1,6 @@
 /** Reports the nodes that their guard keeps from voting, now or after a restart. */
-import {
-  describeGuard,
-  MISMATCH_REMEDY,
-  QUARANTINE_KEY,
-  quarantineMsOf,
-  recordFromText,
-} from "../core/guard/guard-record.ts";
+import { QUARANTINE_KEY, quarantineMsOf, recordFromText } from "../core/guard/guard-record.ts";
+import { describeGuard, MISMATCH_REMEDY } from "../core/configuration/mismatch.ts";
 import { isStillDurable } from "../core/configuration/guard-repair.ts";
 import { holds, raises, termsIn } from "../core/configuration/guard-survey.ts";
 import type { GuardTerms } from "../ports/command.ts";

@@ -12,7 +12,7 @@ import { failureText, isCommandDenied, isDeniedInScript, isServerError } from ".
 
 const KEY_PREFIX = "redlock:fencing:";
 const CLOSED = "the connection was closed";
-const NEEDS = `It needs Lua scripts, and the permissions +eval +incr +get +set +ping ~${KEY_PREFIX}*`;
+const NEEDS = `It needs Lua scripts, and the permissions +eval +time +incr +get +set +ping ~${KEY_PREFIX}*`;
 
 /**
  * Increments the counter, and raises it to the server's time in microseconds. If a script may not call TIME, the client's

@@ -1,5 +1,5 @@
 /** Parses the replies to INFO, ROLE and CONFIG GET. */
-import type { Replica, Replication } from "../core/guard/server.ts";
+import type { Replica, Replication } from "../core/setups/replicas/replication.ts";
 import type { NodeFacts } from "../ports/node.ts";
 
 /** Parses the `name:value` lines of INFO; empty without a reply. */

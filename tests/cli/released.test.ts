@@ -9,14 +9,10 @@ import { inProcess } from "./in-process.fixture.ts";
 import { faultCells } from "../../harness/report/summary/summary.ts";
 import { searchSummary } from "../../harness/modes/explore/output/search-summary.ts";
 
-const RUNS = [
-  "S01-fenced-1",
-  "S14-guarded-1",
-  "S14-plain-1",
-  "S35-replicated-1",
-  "3ac8e8d/S66-guarded-1",
-  "3ac8e8d/S67-guarded-1",
-];
+const UNGUARDED_RUNS = ["S01-fenced-1", "S14-plain-1", "S35-replicated-1"];
+/** The guard's own messages change between versions. */
+const GUARDED_RUNS = ["S14-guarded-1", "3ac8e8d/S66-guarded-1", "3ac8e8d/S67-guarded-1"];
+const RUNS = [...UNGUARDED_RUNS, ...GUARDED_RUNS];
 /** It ran the public class, whose commands change between versions. */
 const COORDINATOR_RUN = "3ac8e8d/S25-coordinator-1";
 const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-released-"));
@@ -34,11 +30,18 @@ async function lab(command: string, names: readonly string[], expected = 0): Pro
   return JSON.parse(out);
 }
 
-test.each(RUNS)("%s replays with the same digest and verdicts", async (name) => {
+test.each(UNGUARDED_RUNS)("%s replays with the same digest and verdicts", async (name) => {
   const { runs } = (await lab("replay", [name])) as LabReport;
 
   expect(runs.map(({ digest }) => digest)).toEqual([recorded(name).digest]);
   expect(runs.map(verdictsOf)).toMatchObject([verdictsOf(recorded(name))]);
+});
+
+test.each(GUARDED_RUNS)("%s replays with the same verdicts, and says that its history differs", async (name) => {
+  const { runs } = (await lab("replay", [name])) as LabReport;
+
+  expect(runs.map(verdictsOf)).toMatchObject([verdictsOf(recorded(name))]);
+  expect(runs[0]!.notes).toEqual([expect.stringContaining("recorded another history")]);
 });
 
 test("a run of an earlier coordinator replays with the same verdicts, and says that its history differs", { tags: "extended" }, async () => {

@@ -84,7 +84,18 @@ describe("a fencing counter", () => {
     expect(await open.ask("GET", KEY)).toBe("text");
   });
 
-  test.each(["eval", "time", "incr", "get", "set"])("without +%s asks for what it needs", async (command) => {
+  test("takes the client's time if a script may not call TIME, and still grows after a loss", async () => {
+    await open.ask("ACL", "SETUSER", "default", "-time");
+    const first = await next();
+    await open.ask("DEL", KEY);
+    await delay(2);
+    const second = await next();
+    await open.ask("ACL", "SETUSER", "default", "+time");
+
+    expect(second).toBeGreaterThan(first);
+  });
+
+  test.each(["eval", "incr", "get", "set"])("without +%s asks for what it needs", async (command) => {
     await open.ask("ACL", "SETUSER", "default", `-${command}`);
     const message = await next().then(String, String);
     const rules = /\+eval.*\*/.exec(message)?.[0].split(" ") ?? [];

@@ -5,7 +5,7 @@ import { simulate } from "../../execution/simulation/engine/simulated-run.ts";
 import { formatHistory, parseHistory } from "../../model/history/jsonl.ts";
 import { planFromJson } from "../../model/plan/plan-from-json.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
-import { KeyCommands } from "../../execution/simulation/redis/key-commands.ts";
+import { ReplicationState } from "../../execution/simulation/redis/replication-state.ts";
 import { checkHistory, checkSchedule } from "./check-schedule.ts";
 import { counterexampleFrom, foundRun } from "./shrinking/counterexample.ts";
 import { generateSchedule } from "./schedules/generate-schedule.ts";
@@ -22,7 +22,7 @@ test.each(readdirSync(FOLDER))("the schedule %s has no finding", (name) => {
 });
 
 test("generated failbacks expose a guard that ignores the replication ID", () => {
-  const ignore = vi.spyOn(KeyCommands.prototype, "changeReplicationId").mockReturnValue();
+  const ignore = vi.spyOn(ReplicationState.prototype, "promote").mockReturnValue();
   let exposing: RunPlan | undefined;
   for (let index = 0; index < 1_000 && exposing === undefined; index += 1) {
     const plan = generateSchedule(index, OPTIONS);

@@ -7,7 +7,8 @@ import { GRANTED, type GuardTerms, type NodeReply } from "../../ports/command.ts
 import { type Future, start, type Steps } from "../future.ts";
 import { type Motion, unknownFor } from "./ballot.ts";
 import { admissionOf, type Candidate } from "./guard-admission.ts";
-import { describeGuard, keyOf, mismatchReply } from "./guard-record.ts";
+import { keyOf } from "./guard-record.ts";
+import { describeGuard, mismatchReply } from "../configuration/mismatch.ts";
 import { CLOSED, type ServerPort } from "./server-port.ts";
 import type { Server } from "./server.ts";
 import type { Setups } from "./setups.ts";

@@ -1,8 +1,8 @@
 /** Reads a server's clock, and says until when a key that it expired early may belong to a valid lock. */
 import type { GuardTerms } from "../../ports/command.ts";
 import { type Future, start, type Steps } from "../future.ts";
+import { GainRecord } from "../gain-record.ts";
 import { leadOf } from "./clock-lead.ts";
-import { GainRecord } from "./gain-record.ts";
 import type { Loss } from "./loss.ts";
 import { ServerClock } from "./server-clock.ts";
 import type { ServerPort } from "./server-port.ts";

@@ -15,7 +15,8 @@ import { type Ballot, type Clearance, purposeOf, termsOf } from "./ballot.ts";
 import { Gate } from "./gate.ts";
 import { quarantineMsOf } from "./guard-record.ts";
 import type { ServerPort } from "./server-port.ts";
-import type { Replication, Server } from "./server.ts";
+import type { Server } from "./server.ts";
+import type { Replication } from "../setups/replicas/replication.ts";
 
 export const TTL_MS = 10_000;
 export const TERMS: GuardTerms = { membership: '["A"]', longestLifetimeMs: TTL_MS, driftFactor: 0.01 };

@@ -145,33 +145,25 @@ test("the same count on another server has no age either", () => {
 });
 
 /** Whether the gate reads the count for an acquire with these times. */
-function readsCount(
-  keys: TestNode,
-  sending: { atMs: number; repliedAtMs?: number },
-  server = SERVER,
-): boolean {
+function readsCount(keys: TestNode, sending: { atMs: number }, server = SERVER): boolean {
   const read = vi.fn(() => failed<never>("closed"));
   keys.port.readEvictions = read;
   keys.vote(ACQUIRE, server, sending);
   return read.mock.calls.length > 0;
 }
 
-test("a server that cannot evict is read only every 100 ms, or behind a late reply", () => {
+test("the count is read behind every write, even under noeviction", () => {
   const keys = open();
   vote(keys, ACQUIRE, { atMs: 0, count: 0, policy: "noeviction" });
 
-  expect([99, 100].map((atMs) => readsCount(keys, { atMs }))).toEqual([false, true]);
-  expect([999, 1000].map((repliedAtMs) => readsCount(keys, { atMs: 99, repliedAtMs }))).toEqual([
-    false,
-    true,
-  ]);
+  expect(vote(keys, ACQUIRE, { atMs: 1, count: 1, policy: "volatile-ttl" })).toMatchObject(WAITING);
 });
 
 test("a server that reports nothing and never evicts is read once a minute, and on each new connection", () => {
   const keys = open({ neverEvicts: true });
   vote(keys, ACQUIRE, { atMs: 0, count: undefined, policy: undefined });
 
-  expect([60_000, 60_100].map((atMs) => readsCount(keys, { atMs }))).toEqual([false, true]);
+  expect([59_999, 60_000].map((atMs) => readsCount(keys, { atMs }))).toEqual([false, true]);
   expect(readsCount(keys, { atMs: MAX_TTL_MS }, { ...SERVER })).toBe(true);
 });
 
@@ -217,28 +209,74 @@ describe("after the clock has jumped", () => {
       );
     return keys;
   }
-  const REFUSED = { reason: "quarantined", clockGainMs: 5000, leftMs: MAX_TTL_MS, mayHold: true };
+  const LATE = { reason: "quarantined", clockGainMs: 5000, leftMs: 5000, countsAtMs: 5000, mayHold: true };
 
-  test("by 600 ms, a grant in a round of 1 s counts after that time", () => {
-    const keys = jumped(600);
-    const count = vi.fn();
-    const ballot = keys.open(ACQUIRE, SERVER, 0);
-    ballot.voters.push({ command: ACQUIRE, untilMs: 1000, reply: GRANTED, count });
-    keys.gate.judge(ballot, answered(undefined));
-    expect([keys.pauses.map(({ forMs }) => forMs), count.mock.calls]).toEqual([[600], []]);
-
-    keys.pauses[0]?.pause.resolve();
-
-    expect(count.mock.calls).toEqual([[GRANTED]]);
-  });
-
-  test("by 5 s, only the extension of a proven key counts", () => {
+  test("by 5 s, a new key is a late vote, and only the extension of a proven key counts at once", () => {
     const votes = [ACQUIRE, UNPROVEN, EXTEND].map((command) =>
       vote(jumped(5000), command, { atMs: 0, count: 0 }),
     );
 
-    expect(votes).toMatchObject([REFUSED, REFUSED, GRANTED]);
+    expect(votes).toMatchObject([LATE, LATE, GRANTED]);
   });
+
+  test("a witness records the gain once", () => {
+    const keys = jumped(5000);
+    const written: string[] = [];
+    keys.port.recordGain = (text) => void written.push(text);
+    keys.port.readGainRecord = () => answered(written.at(-1) ?? null);
+    vote(keys, ACQUIRE, { atMs: 0, count: 0 });
+    vote(keys, ACQUIRE, { atMs: 0, count: 0 });
+
+    expect(written).toEqual([`5000 5000 ${String(MAX_TTL_MS)}`]);
+  });
+});
+
+/** A node whose server shows this time. */
+function showing(serverMs: (nowMs: number) => number | undefined): TestNode {
+  const keys = open();
+  keys.port.readClock = vi.fn(() => {
+    const [atMs, shownMs] = [keys.nowMs, serverMs(keys.nowMs)];
+    const times = { askedAtMs: atMs, answeredAtMs: atMs, askedWallMs: 0, answeredWallMs: 0 };
+    return answered(shownMs === undefined ? undefined : { serverMs: shownMs, ...times });
+  });
+  return keys;
+}
+
+test.each([
+  ["a fresh record", "600 100000 9000", { leftMs: 600 }],
+  ["a record near its end", "600 91100 9000", { leftMs: 100 }],
+  ["a record that lasts longer than any lock", "999999 100000 999999", { leftMs: MAX_TTL_MS }],
+  ["a record that has ended", "600 91000 9000", GRANTED],
+  ["a record from before the clock was set back", "600 100001 9000", GRANTED],
+  ["an unreadable record", "600", GRANTED],
+  ["no record", null, GRANTED],
+  ["a denied record", undefined, GRANTED],
+])("a new client that finds %s", (_what, text, expected) => {
+  const keys = showing(() => 100_000);
+  keys.port.readGainRecord = () => answered(text);
+
+  expect(vote(keys, ACQUIRE, { atMs: 0, count: 0 })).toMatchObject(expected);
+});
+
+test("a denied TIME is asked for again, after a pause that doubles, and the jump meanwhile is seen", () => {
+  const keys = showing((nowMs) => (nowMs === 0 ? 0 : nowMs < 3000 ? undefined : nowMs + 700));
+  const askedCountAt = (atMs: number) => {
+    vote(keys, ACQUIRE, { atMs, count: 0 });
+    return vi.mocked(keys.port.readClock).mock.calls.length;
+  };
+
+  expect([0, 100, 1099, 1100, 3099].map(askedCountAt)).toEqual([1, 2, 2, 3, 3]);
+  expect(vote(keys, ACQUIRE, { atMs: 3100, count: 0 })).toMatchObject({ clockGainMs: 700 });
+});
+
+test.each([
+  ["an idle client", true, 3],
+  ["a holder", false, 10],
+])("in one maximum TTL of heartbeats, %s reads the clock", (_who, isIdle, count) => {
+  const keys = showing((nowMs) => nowMs);
+  for (; keys.nowMs < MAX_TTL_MS; keys.nowMs += MAX_TTL_MS / 10) keys.gate.watch(SERVER, guard, isIdle);
+
+  expect(keys.port.readClock).toHaveBeenCalledTimes(count);
 });
 
 describe("plain acquires", () => {

@@ -5,7 +5,7 @@
  *
  * It lists node names, because a hash would hide what differs, and addresses vary behind proxies.
  */
-import type { GuardTerms, Refusal } from "../../ports/command.ts";
+import type { GuardTerms } from "../../ports/command.ts";
 
 /** Reserved keys, which cannot be resource names. */
 export const GUARD_KEY = "redlock:guard";
@@ -33,10 +33,6 @@ export const GUARD_KEYS: readonly string[] = [
 
 /** Stored in place of an unknown `run_id`. A client that knows the real one starts a quarantine. */
 export const UNREPORTED = "untold";
-
-/** The remedy for a node that is guarded for another configuration. */
-export const MISMATCH_REMEDY =
-  "correct this client's nodes, names and restartGuard; or, if they are right, stop the clients that differ and call redlock.reconfigure()";
 
 /** The version of the record format. */
 const VERSION = "1";
@@ -120,18 +116,4 @@ export function recordFromText(text: string): GuardRecord | undefined {
     terms: { membership, longestLifetimeMs: Number(longestLifetimeMs) },
     durability: durability === "durable" ? "durable" : "volatile",
   };
-}
-
-/** The vote of a node whose guard has another configuration. */
-export function mismatchReply(guard: string): Extract<Refusal, { reason: "mismatched" }> {
-  const refusal = { kind: "refused", reason: "mismatched", found: describeGuard(guard) } as const;
-  const membership = recordFromText(guard)?.terms.membership;
-  return membership === undefined ? refusal : { membership, ...refusal };
-}
-
-/** Describes a guard. Histories store this text in votes, so rewording it changes digests. */
-export function describeGuard(text: string): string {
-  const terms = recordFromText(text)?.terms;
-  if (terms === undefined) return `an unreadable configuration (${text})`;
-  return `nodes ${terms.membership} and a longest lifetime of ${String(terms.longestLifetimeMs)} ms`;
 }

@@ -8,7 +8,8 @@ import type { AcquireCommand, GuardTerms, GuardVerdict, NodeReply } from "../../
 import type { Future } from "../future.ts";
 import type { GuardChange } from "./guard-admission.ts";
 import type { ClockReading } from "./server-clock.ts";
-import type { Replication, Server } from "./server.ts";
+import type { Server } from "./server.ts";
+import type { Replication } from "../setups/replicas/replication.ts";
 
 /** The cause of a missing vote. */
 export const CLOSED = "the connection was closed";

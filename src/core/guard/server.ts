@@ -1,5 +1,6 @@
 /** The facts that a client reads from a server, and which guards it accepts and writes there. */
 import type { GuardTerms } from "../../ports/command.ts";
+import type { Replication } from "../setups/replicas/replication.ts";
 import { type Durability, quarantineMsOf, recordFromText, recordText, UNREPORTED } from "./guard-record.ts";
 
 /** The only `maxmemory-policy` under which a server evicts no lock. */
@@ -26,32 +27,6 @@ export interface Server {
   /** The process has run for at least this long, by its own clock. */
   readonly uptimeMs?: number | undefined;
   readonly replication: Replication;
-}
-
-/** One reading of `INFO replication`. */
-export interface Replication {
-  /** Names the stream of writes that the server produces or copies. A promotion starts a new stream. */
-  readonly id?: string | undefined;
-  /** The bytes of that stream so far. */
-  readonly offset?: number | undefined;
-  /** The stream that the server copied until it was promoted, and how much of it. */
-  readonly promotedFrom?: { readonly id: string; readonly offset: number } | undefined;
-  /** It has replicas, or has had some recently. */
-  readonly hasReplicas: boolean;
-  /** The replicas that it lists now. */
-  readonly replicas?: readonly Replica[];
-  readonly isReplica: boolean;
-  /** It is a replica that rejects writes, and so can grant nothing. */
-  readonly isReadOnly: boolean;
-}
-
-/** A replica, as its master lists it. */
-export interface Replica {
-  readonly address: string;
-  /** It has the master's data, and receives its writes. */
-  readonly isOnline: boolean;
-  /** The whole seconds of the master's clock since the replica last acknowledged. */
-  readonly lagS: number;
 }
 
 /** The part of a server that its guard names. */

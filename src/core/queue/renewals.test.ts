@@ -47,9 +47,9 @@ test("2,000 renewals that hang delay neither each other nor an acquire", () => {
 });
 
 test.each([
-  { count: 1000, ttlMs: 1000, lateMs: 50, waitedMs: 0 },
+  { count: 1000, ttlMs: 1000, lateMs: 222, waitedMs: 0 },
   { count: 100, ttlMs: 1000, lateMs: 500, waitedMs: 0 },
-  { count: 101, ttlMs: 1000, lateMs: 51, waitedMs: 333 },
+  { count: 101, ttlMs: 1000, lateMs: 223, waitedMs: 333 },
   { count: 101, ttlMs: 30_000, lateMs: 9000, waitedMs: 1000 },
 ])(
   "$count renewals of $ttlMs ms that are $lateMs ms late delay an acquire by $waitedMs ms",

@@ -16,8 +16,9 @@ import {
   TTL_MS,
 } from "../guard/gate.fixture.ts";
 import type { GuardChange } from "../guard/guard-admission.ts";
-import { mismatchReply } from "../guard/guard-record.ts";
-import { guardToWrite, type Replication, type Server } from "../guard/server.ts";
+import { mismatchReply } from "../configuration/mismatch.ts";
+import { guardToWrite, type Server } from "../guard/server.ts";
+import type { Replication } from "./replicas/replication.ts";
 
 /** What a server stores. A replica or a disk holds a copy. */
 export interface Data {

@@ -16,7 +16,8 @@ import {
 } from "../guard/gate.fixture.ts";
 import type { ReplicationAnswers } from "./replicas/promotions.ts";
 import { judgeProxiedGrant } from "./proxy/proxied-grant.ts";
-import { guardToWrite, type Replication, type Server } from "../guard/server.ts";
+import { guardToWrite, type Server } from "../guard/server.ts";
+import type { Replication } from "./replicas/replication.ts";
 
 const [M, R] = [serverOf("m"), serverOf("r", { replication: { ...MASTER, id: "second", offset: 50 } })];
 const REPLICA = serverOf("r", { replication: { ...MASTER, isReplica: true, isReadOnly: true } });

@@ -19,7 +19,8 @@
  */
 import type { GuardTerms } from "../../ports/command.ts";
 import { quarantineMsOf, recordFromText } from "../guard/guard-record.ts";
-import type { Replication, Server } from "../guard/server.ts";
+import type { Server } from "../guard/server.ts";
+import type { Replication } from "./replicas/replication.ts";
 import { isDurableNode } from "./durable/durable-grants.ts";
 
 /** What the client knows of one server. Times are on its monotonic clock. */

@@ -2,7 +2,8 @@
 import type { NodeLook } from "../../ports/node.ts";
 import type { Future } from "../future.ts";
 import type { ServerPort } from "../guard/server-port.ts";
-import type { Replication, Server } from "../guard/server.ts";
+import type { Server } from "../guard/server.ts";
+import type { Replication } from "./replicas/replication.ts";
 import type { ReplicationAnswers } from "./replicas/promotions.ts";
 import type { SentinelView } from "./sentinel/sentinel-view.ts";
 

@@ -1,5 +1,5 @@
 /** Decodes the replies to lock commands, without I/O. */
-import { mismatchReply } from "../../core/guard/guard-record.ts";
+import { mismatchReply } from "../../core/configuration/mismatch.ts";
 import {
   FOREIGN,
   GRANTED,

@@ -2,7 +2,7 @@
 import { ClaimHolder } from "../../core/configuration/server-claims.ts";
 import { start } from "../../core/future.ts";
 import { Gate } from "../../core/guard/gate.ts";
-import { MISMATCH_REMEDY } from "../../core/guard/guard-record.ts";
+import { MISMATCH_REMEDY } from "../../core/configuration/mismatch.ts";
 import { EVICTIONS_HIDDEN } from "../../core/guard/loss.ts";
 import type { ServerClock } from "../../core/guard/server-clock.ts";
 import { CLOSED } from "../../core/guard/server-port.ts";

@@ -68,7 +68,7 @@ function cachedCall(script: ScriptCommand): readonly string[] {
   return ["EVALSHA", createHash("sha1").update(text).digest("hex"), ...rest];
 }
 
-/** The simulated node claims a guard at once. A client does that with a second script, if no other node objects. */
+/** Both sides claim a guard at once, so that `ADMIT_SCRIPT` is compared too. A client does that with a second script. */
 function withClaim(script: string): string {
   return `local function lock()\n${script}\nend
 local function claim(ARGV)\n${ADMIT_SCRIPT}\nend

@@ -1,6 +1,12 @@
 /** The simulated node as one side of the contract. */
 import type { Persistence } from "../../../harness/model/plan/lab-settings.ts";
-import { SimulatedNode } from "../../../harness/execution/simulation/redis/simulated-node.ts";
+import { admit } from "../../../harness/execution/simulation/redis/guard-scripts.ts";
+import type { NodeAnswer, NodeCommand } from "../../../harness/execution/simulation/redis/node-command.ts";
+import {
+  type GuardedServer,
+  SimulatedNode,
+} from "../../../harness/execution/simulation/redis/simulated-node.ts";
+import { recordText, termsText } from "../../../src/internal.ts";
 import {
   CLOCK_START_MS,
   type ClockMove,
@@ -49,9 +55,25 @@ class Run {
       this.#node.holdSync(step.isHeld);
       return this.#read();
     }
-    const answer = this.#node.answer(step);
+    const answer = this.#withClaim(step, this.#node.answer(step));
     const isInfo = step.kind === "info" && typeof answer === "string";
     return { kind: "answer", answer: isInfo ? this.#identities.describe(answer) : answer };
+  }
+
+  /** As `withClaim` in redis-text.ts does. */
+  #withClaim(step: NodeCommand, answer: NodeAnswer): NodeAnswer {
+    const [tag, found = ""] = Array.isArray(answer) ? (answer as string[]) : [];
+    const terms = "guard" in step ? step.guard : undefined;
+    if (tag !== "mismatched" || terms === undefined) return answer;
+    if (found !== "" && /^\S+ (.*) \S+$/.exec(found)?.[1] !== termsText(terms)) return answer;
+    const claim = ({ keys, runId }: GuardedServer) =>
+      admit(keys, [
+        recordText({ runId, terms, durability: "volatile" }),
+        terms.longestLifetimeMs,
+        found,
+        "if-found",
+      ]);
+    return ["quarantined", String(this.#node.ask(claim, {}))];
   }
 
   #restart({ cause, whileDown }: Restart): Seen {

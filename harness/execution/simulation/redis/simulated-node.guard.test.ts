@@ -1,8 +1,9 @@
-/** A simulated node under the restart guard: when it stops voting, and for how long. */
+/** A simulated node under the restart guard's scripts: when it stops voting, and for how long. */
 import { describe, expect, test } from "vitest";
-import { membershipOf } from "../../../../src/core/guard/guard-record.ts";
+import { membershipOf, recordText } from "../../../../src/core/guard/guard-record.ts";
 import { isGuardKey } from "../../../evidence/keys/guard-silences.ts";
 import type { Persistence } from "../../../model/plan/lab-settings.ts";
+import { admit } from "./guard-scripts.ts";
 import { SimulatedNode } from "./simulated-node.ts";
 
 const GUARD = { membership: membershipOf(["A"]), longestLifetimeMs: 1000 };
@@ -20,11 +21,22 @@ function inUse(persistence: Persistence = "none") {
     guard: GUARD,
   });
   const command = (resource: string) => ({ resource, value: "v1", ttlMs: 500, guard: GUARD }) as const;
+  /** After a refused guard, writes the new one as a client would, and asks again. */
+  const vote = (kind: "acquire" | "extend", resource: string) => {
+    const reply = node.execute({ kind, ...command(resource) });
+    if (!("guard" in reply) || reply.guard === undefined) return reply;
+    const found = reply.guard;
+    node.ask(({ keys, runId }) => {
+      const guard = recordText({ runId, terms: GUARD, durability: "volatile" });
+      return admit(keys, [guard, GUARD.longestLifetimeMs, found, "if-found"]);
+    }, {});
+    return node.execute({ kind, ...command(resource) });
+  };
   return {
     node,
     pass: (durationMs: number) => void (nowMs += durationMs),
-    acquire: (resource: string) => node.execute({ kind: "acquire", ...command(resource) }),
-    extend: (resource: string) => node.execute({ kind: "extend", ...command(resource) }),
+    acquire: (resource: string) => vote("acquire", resource),
+    extend: (resource: string) => vote("extend", resource),
     restart: (cause: "killed" | "power-loss" = "killed") => {
       node.goDown(cause);
       node.comeUp();
@@ -43,6 +55,20 @@ describe("a node that has been in use", () => {
     expect(acquire("orders")).toEqual(quarantined(0));
     pass(1);
     expect(acquire("orders")).toEqual(GRANTED);
+  });
+
+  test("starts no quarantine by itself, and refuses until a client has replaced its guard", () => {
+    const { node, restart } = inUse();
+    restart();
+    const reply = node.execute({
+      kind: "acquire",
+      resource: "orders",
+      value: "v1",
+      ttlMs: 500,
+      guard: GUARD,
+    });
+    expect(reply).toMatchObject({ reason: "mismatched", guard: "" });
+    expect(node.findKeys()).toEqual([]);
   });
 
   test("refuses extensions as well", () => {

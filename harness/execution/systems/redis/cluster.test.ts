@@ -19,6 +19,7 @@ describe("resourcesOf", () => {
       "redlock:quarantine",
       "redlock:replication",
       "redlock:evictions",
+      "redlock:clock",
     ]);
   });
 });

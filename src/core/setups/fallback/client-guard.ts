@@ -5,7 +5,8 @@
 import type { GuardTerms, NodeReply } from "../../../ports/command.ts";
 import { Future, start, type Steps } from "../../future.ts";
 import type { Clearance } from "../../guard/ballot.ts";
-import { mismatchReply, quarantineMsOf, recordFromText } from "../../guard/guard-record.ts";
+import { quarantineMsOf, recordFromText } from "../../guard/guard-record.ts";
+import { mismatchReply } from "../../configuration/mismatch.ts";
 import type { Server } from "../../guard/server.ts";
 import type { ServerHistory } from "../server-history.ts";
 import type { SetupPort } from "../setup-port.ts";

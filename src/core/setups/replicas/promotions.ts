@@ -11,7 +11,7 @@
  */
 import type { GuardTerms } from "../../../ports/command.ts";
 import { quarantineMsOf } from "../../guard/guard-record.ts";
-import type { Replication } from "../../guard/server.ts";
+import type { Replication } from "./replication.ts";
 
 /** How long commands go without a reading. Twice this is allowed at the reply, so that a slow link adds no round trip. */
 const TRUSTED_MS = 100;

@@ -15,7 +15,7 @@
  * It trusts the master's `lag`. That is too low if the last acknowledgement was delayed, or the clock has jumped backward.
  */
 import type { SentinelView } from "./sentinel-view.ts";
-import type { Replica, Replication } from "../../guard/server.ts";
+import type { Replica, Replication } from "../replicas/replication.ts";
 
 /** A replica acknowledges once a second, and `lag` counts whole seconds. So this is less than the margin. */
 const LAG_MAX_S = 1;

@@ -14,7 +14,7 @@ import {
 } from "../../guard/gate.fixture.ts";
 import { SentinelGroup } from "./sentinel-group.ts";
 import { REPLACED, type SentinelAnswer, SentinelView, UNCONFIRMED } from "./sentinel-view.ts";
-import type { Replica, Replication } from "../../guard/server.ts";
+import type { Replica, Replication } from "../replicas/replication.ts";
 
 const replica = (address: string, changes: Partial<Replica> = {}): Replica => ({
   address,

@@ -9,9 +9,9 @@
  * All three are whole milliseconds. A record from the server's future is ignored, because its clock has been set back by an
  * unknown time. A witness that is still running then writes it again.
  */
-import type { Future } from "../future.ts";
-import { type ClockReading, type Gain, GRAIN_MS } from "./server-clock.ts";
-import type { ServerPort } from "./server-port.ts";
+import type { Future } from "./future.ts";
+import { type ClockReading, type Gain, GRAIN_MS } from "./guard/server-clock.ts";
+import type { ServerPort } from "./guard/server-port.ts";
 
 const RECORD = /^(\d+) (\d+) (\d+)$/;
 
