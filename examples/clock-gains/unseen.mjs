@@ -12,6 +12,13 @@ const distant = {
   fault: { kind: "slow-link", workers: ["W2"], nodes: ["A"], direction: "request", latencyMs: 800 },
 };
 
+/** W1 would otherwise see the gain within 750 ms, and record it for W2. */
+const unwatched = (node) => ({
+  id: "unwatched",
+  when: afterGrant(),
+  fault: { kind: "cut-link", workers: ["W1"], nodes: [node], how: "lose" },
+});
+
 function variant(name, summary, story, settings = {}) {
   return { name, summary, story, settings, strategy: "coordinator", expect: TWO_HOLDERS };
 }
@@ -40,12 +47,12 @@ export const scenario = defineScenario({
     variant(
       "set-right",
       "C was slow, and W2 starts after it was set right.",
-      contest([...SPLIT, jump("C", -20_000, at(0)), jump("C", 20_000)], NEW_CLIENT),
+      contest([...SPLIT, jump("C", -20_000, at(0)), unwatched("C"), jump("C", 20_000)], NEW_CLIENT),
     ),
     variant(
       "slow-link",
       "The only master jumps by less than W2's round trip.",
-      contest([distant, jump("A", 750, afterGrant(3500))], NEW_CLIENT),
+      contest([distant, unwatched("A"), jump("A", 750, afterGrant(3500))], NEW_CLIENT),
       { nodeCount: 1 },
     ),
   ],

@@ -24,11 +24,13 @@ export interface ConfiguredServer {
   readonly start: (settings?: readonly string[]) => Promise<void>;
 }
 
+type Environment = Readonly<Record<string, string>>;
+
 export interface ServerRoom {
   /**
    * @param settings as on the command line of redis-server; a setting that is repeated has its last value.
    */
-  readonly start: (settings?: readonly string[]) => Promise<ConfiguredServer>;
+  readonly start: (settings?: readonly string[], environment?: Environment) => Promise<ConfiguredServer>;
   readonly startSentinel: (masterName: string, master: ConfiguredServer) => Promise<ConfiguredServer>;
   /** A Redis Cluster of three masters that know one another; the slots are shared out evenly. */
   readonly startCluster: () => Promise<readonly ConfiguredServer[]>;
@@ -55,20 +57,26 @@ export async function openServerRoom(otherProgram?: string): Promise<ServerRoom>
   const run = async (
     port: number,
     argsFrom: (settings: readonly string[]) => readonly string[],
-    folder: string,
+    place: Pick<ServerParts, "folder" | "environment">,
   ) => {
-    const server = new Server({ program, port, folder, argsFrom });
+    const server = new Server({ program, port, argsFrom, ...place });
     running.push(() => server.kill());
     await server.start();
     return server;
   };
-  const start = async (settings: readonly string[] = []): Promise<ConfiguredServer> => {
+  const start = async (
+    settings: readonly string[] = [],
+    environment: Environment = {},
+  ): Promise<ConfiguredServer> => {
     const port = await reserve();
     const folder = join(room, String(port));
     mkdirSync(folder);
     const plain = ["--port", String(port), "--bind", "127.0.0.1", "--dir", folder, "--save", ""];
     const socket = ["--unixsocket", join(folder, "redis.sock")];
-    return run(port, (more) => [...plain, ...socket, ...(more.length > 0 ? more : settings)], folder);
+    return run(port, (more) => [...plain, ...socket, ...(more.length > 0 ? more : settings)], {
+      folder,
+      environment,
+    });
   };
   return {
     start,
@@ -78,7 +86,7 @@ export async function openServerRoom(otherProgram?: string): Promise<ServerRoom>
       mkdirSync(folder);
       const file = join(folder, "sentinel.conf");
       writeFileSync(file, sentinelFile({ port, folder, masterName, masterPort: master.port }));
-      return run(port, () => [file, "--sentinel"], folder);
+      return run(port, () => [file, "--sentinel"], { folder });
     },
     startCluster: async () => {
       const servers: ConfiguredServer[] = [];
@@ -101,6 +109,7 @@ interface ServerParts {
   readonly port: number;
   readonly folder: string;
   readonly argsFrom: (settings: readonly string[]) => readonly string[];
+  readonly environment?: Environment;
 }
 
 class Server implements ConfiguredServer {
@@ -120,9 +129,9 @@ class Server implements ConfiguredServer {
   }
 
   async start(settings: readonly string[] = []): Promise<void> {
-    const { program, folder, argsFrom } = this.#parts;
+    const { program, folder, argsFrom, environment = {} } = this.#parts;
     const server = new ServerProcess(
-      { program, args: argsFrom(settings), folder, logPath: join(folder, "redis.log"), environment: {} },
+      { program, args: argsFrom(settings), folder, logPath: join(folder, "redis.log"), environment },
       LEDGER,
     );
     this.#process = server;

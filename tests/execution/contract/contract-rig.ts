@@ -43,7 +43,7 @@ export async function openContractRig(program?: string): Promise<ContractRig> {
   };
 }
 
-async function clockShim(): Promise<string> {
+export async function clockShim(): Promise<string> {
   const compiler = await findCompiler();
   const unsupported = whyNoClockShim({ platform: process.platform, compiler: "any" });
   if (unsupported !== undefined) throw new InfrastructureError(`The contract: ${unsupported.sentence}.`);

@@ -50,11 +50,13 @@ export function* grants({ history, plan, worker, quorum, skipMs, isDropIn }: Cli
 /**
  * The time that the client must at least have subtracted from the TTL: its fastest round trip, plus the fixed 2 ms of
  * the drift allowance. It is 0 if extensions may run concurrently, because a vote may then belong to another extension.
+ * It is 0 after a wait for a clock too, because the validity then counts from a later round.
  */
 function spentMs({ votes = [] }: EventOf<"acquire-granted" | "extend-granted">, worker: WorkerPlan): number {
   const timesMs = votes.flatMap((vote) => (vote.kind === "granted" ? vote.roundTripMs : []));
   const isMixed = worker.extendMs > 0 && (worker.client?.call !== undefined || worker.renews === true);
-  return timesMs.length === 0 || isMixed ? 0 : Math.min(...timesMs) + 2;
+  const hasWaited = votes.some((vote) => vote.kind === "granted" && vote.clockGainMs !== undefined);
+  return timesMs.length === 0 || isMixed || hasWaited ? 0 : Math.min(...timesMs) + 2;
 }
 
 const longestExtensionMs = (id: string, history: History): number =>
