@@ -20,12 +20,12 @@ const SET_UPS = {
 };
 
 const CONDITIONS: Record<string, (clocks: readonly ClockControl[]) => unknown> = {
-  "after a step of 250 ms": (clocks) => clocks.forEach((clock) => clock.jump(250)),
+  "after a step of 1.2 s": (clocks) => clocks.forEach((clock) => clock.jump(1200)),
   "during a slew": (clocks) => {
     for (const clock of clocks) clock.setRate(CHRONY_RATE);
     return delay(1000);
   },
-  "with one clock 600 ms ahead": (clocks) => clocks.at(-1)?.jump(600),
+  "with one clock 1.5 s ahead": (clocks) => clocks.at(-1)?.jump(1500),
   // Every wall clock gains a minute on the client's monotonic clock, which is what a frozen client sees.
   "after the client was frozen": (clocks) => {
     const wallMs = Date.now.bind(Date);
