@@ -9,6 +9,8 @@ interface Shape {
   readonly name: string;
   readonly y: number;
   readonly height?: number;
+  /** The bar reaches up to the top of its lane, as a frame around the keys and votes above it. */
+  readonly isFrame?: boolean;
   readonly path?: string;
   /** Drawn on top of the path. */
   readonly sign?: string;
@@ -27,7 +29,9 @@ export const SHAPES: Readonly<Record<ItemKind, Shape>> = {
   // Thinner, so that a critical section stays visible around it.
   paused: { name: "Paused", y: 31, height: 13 },
   failed: { name: "Call failed", y: 11, path: "m0-7v14m-3-14h6m-6 14h6" },
-  quarantine: { name: "Quarantined", y: 10, height: 18 },
+  // Their labels are below the keys, because a node may store a key that is no vote.
+  quarantine: { name: "Quarantined", y: 35, height: 20, isFrame: true },
+  late: { name: "Late vote", y: 35, height: 20, isFrame: true },
   key: { name: "Key", y: 10, height: 18 },
   down: { name: "Node down", y: 10, height: 18 },
   granted: { name: "Vote for", y: 24, path: circle(3.5) },
@@ -42,6 +46,9 @@ export const SHAPES: Readonly<Record<ItemKind, Shape>> = {
   rejected: { name: "Write rejected", y: 13, path: "m-7-7h14v14h-14z", sign: cross(3) },
   stale: { name: "Stale write accepted", y: 13, path: "m0-10l10 18h-20z", sign: "m0-3v4.5m0 3.5v.1" },
 };
+
+/** Whether the item says why a reply was no vote, or a late one. */
+export const isReason = ({ kind }: Item): boolean => SHAPES[kind].isFrame === true;
 
 const ORDER = Object.keys(SHAPES);
 const byOrder = (left: ItemKind, right: ItemKind): number => ORDER.indexOf(left) - ORDER.indexOf(right);
@@ -73,18 +80,23 @@ export function place({ items }: Lane, x: Scale): readonly Placed[] {
   return placed.toSorted((one, other) => byOrder(one.item.kind, other.item.kind));
 }
 
-export function itemShape({ item: { kind }, left, right }: Placed, classes = ""): VNode {
-  const { y, height = 0, path, sign } = SHAPES[kind];
+export function itemShape(
+  { item: { kind }, left, right }: Placed,
+  classes = "",
+  shape = SHAPES[kind],
+): VNode {
+  const { y, height = 0, isFrame, path, sign } = shape;
   const names = `item is-${kind} ${classes}`;
   if (path === undefined) {
     const width = Math.max(2, right - left);
+    const top = isFrame ? -1 : y - height / 2;
     return (
       <rect
         class={names}
         x={left}
-        y={y - height / 2}
+        y={top}
         width={width}
-        height={height}
+        height={y + height / 2 - top}
         rx={kind === "key" ? 5 : 2}
       />
     );
@@ -106,10 +118,11 @@ export function workerClass({ worker }: Pick<Item, "worker">, workers: readonly 
 
 /** The positions that a label may take, best first. */
 function labelSpots(
-  { item: { kind }, left, right }: Placed,
+  { item, left, right }: Placed,
   width: number,
   x: Scale,
 ): readonly (readonly [number, number])[] {
+  const { kind } = item;
   const [start = 0, end = 0] = x.range();
   const { y, sign } = SHAPES[kind];
   const centred = Math.max(start, Math.min(end - width, left - width / 2));
@@ -122,8 +135,15 @@ function labelSpots(
   if (sign !== undefined) return [...beside, [centred, y + LINE_PX + 1]];
   if (kind === "command") return [...beside, [centred, y + LINE_PX]];
   if (width + 10 <= right - left) return [[left + 6, y]];
-  if (!["fault", "strike", "violation", "harmless"].includes(kind)) return [];
+  if (!isReason(item) && !["fault", "strike", "violation", "harmless"].includes(kind)) return [];
   return beside.length > 0 ? beside : [[Math.min(centred, end - width), y]];
+}
+
+/** On a narrow screen, a reason keeps only its cause. The tooltip has the rest. */
+function labelOf(item: Item, x: Scale): string {
+  const [start = 0, end = 0] = x.range();
+  const { label = "" } = item;
+  return isReason(item) && textWidth(label, "14px") > end - start ? label.replace(/:.*/, "") : label;
 }
 
 /**
@@ -136,7 +156,8 @@ export function itemLabels(placed: readonly Placed[], x: Scale, height: number):
     .filter(({ item: { kind } }) => kind === "command" || SHAPES[kind].sign !== undefined)
     .map(({ item, left, right }) => ({ left, right, y: SHAPES[item.kind].y }));
   return placed.toReversed().flatMap((own) => {
-    const { label = "", kind } = own.item;
+    const { kind } = own.item;
+    const label = labelOf(own.item, x);
     if (label === "") return [];
     const width = textWidth(label, kind === "violation" || kind === "stale" ? "600 14px" : "14px");
     const isFree = (left: number, y: number): boolean =>
@@ -193,7 +214,10 @@ function LegendEntry(props: {
   return (
     <li>
       <svg width="22" height="16" viewBox={`0 ${y - 11} 30 22`} aria-hidden="true">
-        {itemShape({ item, left: path === undefined ? 1 : 18, right: 29 }, workerClass(item, workers))}
+        {itemShape({ item, left: path === undefined ? 1 : 18, right: 29 }, workerClass(item, workers), {
+          ...SHAPES[item.kind],
+          isFrame: false,
+        })}
       </svg>
       {reasons.length === 0 ? name : `${name}: ${reasons.join(", ")}`}
     </li>

@@ -6,7 +6,7 @@ import type { Lane, TimelineData, Violation } from "../../harness/report/html/ti
 import type { Item } from "../../harness/report/timeline/timeline-items.ts";
 import type { SpanMs } from "../../harness/evidence/moment.ts";
 import { type Scale, TimeAxis, millisecondsText, useWidth } from "./axis.tsx";
-import { itemLabels, itemShape, Legend, LINE_PX, place, SHAPES, workerClass } from "./lanes.tsx";
+import { isReason, itemLabels, itemShape, Legend, LINE_PX, place, SHAPES, workerClass } from "./lanes.tsx";
 import { useStateFor, useZoom, type Zoom } from "./zoom.ts";
 import "./timeline.css";
 
@@ -31,6 +31,7 @@ interface Scene {
 }
 
 const HEIGHTS = { Violation: 26, Overlap: 26, Faults: 22, Workers: 43, Nodes: 29, Resource: 40 };
+const REASON_ROW_PX = 50;
 const HEADING_PX = 16;
 const CHARACTER_PX = 8;
 /** Below this width, the labels of two commands rarely fit side by side. */
@@ -100,7 +101,8 @@ function Help(): VNode {
         Workers are the clients that compete for the lock. A worker asks the nodes to store its key. If enough
         vote for it, it has a lease: the time in which it believes it holds the lock. It then works and writes
         to the resource. A write is stale if a later holder got there first. A key is grey if its owner is
-        unknown. A vote is drawn at the time when the worker's call returned.
+        unknown. A vote is drawn at the time when the worker's call returned. A dashed frame on a node's row
+        says why its reply was no vote, or a late one.
       </p>
       <p>
         Hover, tap or use the arrow keys for details. Drag to pan. To zoom, pinch, scroll with Ctrl, or press
@@ -129,12 +131,13 @@ function rowsOf(
   });
 }
 
-/** The labels of a node's commands stand below its keys and votes, so such a row is higher. */
+/** A node's reasons and the labels of its commands stand below its keys and votes, so such a row is higher. */
 function heightOf({ group, items }: Lane, isNarrow: boolean): number {
   const commandCount = items.filter(({ kind }) => kind === "command").length;
-  if (commandCount === 0) return HEIGHTS[group];
+  const leastPx = items.some(isReason) ? REASON_ROW_PX : HEIGHTS[group];
+  if (commandCount === 0) return leastPx;
   const lineCount = isNarrow && commandCount > 1 ? 2 : 1;
-  return SHAPES.command.y + (lineCount - 0.5) * LINE_PX;
+  return Math.max(leastPx, SHAPES.command.y + (lineCount - 0.5) * LINE_PX);
 }
 
 function Toolbar({

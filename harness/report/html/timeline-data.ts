@@ -22,6 +22,7 @@ import { addNodes, addWorkers, at, type Item, type ItemKind, tokenText } from ".
 import { faultLane } from "../timeline/timeline-lanes.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
 import { workloadViewOf } from "../views.ts";
+import { isWithheld, reasonOf, withheldVotes } from "./withheld-votes.ts";
 
 export interface Lane {
   readonly group: "Violation" | "Overlap" | "Faults" | "Workers" | "Nodes" | "Resource";
@@ -80,9 +81,9 @@ export function timelineOf(run: RunResult, history: History): TimelineData {
   addNodes(spans, (name, item) => add("Nodes", name, item));
   if (eventsOf(history, "write-judged").length === 0) addWriteReplies(run, spans, add);
   addCommands(run, history, add);
+  addVotes(history, add);
   const stale = staleWriteSeqs(run);
   for (const event of events) {
-    addVotes(event, history, add);
     addEvent(event, add);
     if (event.kind === "write-judged")
       add("Resource", event.resource, writeItem(event, history, stale.has(event.seq)));
@@ -267,25 +268,33 @@ function addWriteReplies(run: RunResult, { history, holds }: RunSpans, add: Add)
   }
 }
 
-function addVotes(event: HistoryEvent, history: History, add: Add): void {
-  if (!("votes" in event) || event.kind === "release-returned") return;
-  const { worker } = event;
-  const call = `${worker}'s ${event.kind.startsWith("extend") ? "extension" : "acquire"}`;
-  const keys = event.kind === "acquire-granted" ? keysOf(history, event) : [];
-  for (const vote of event.votes ?? []) {
-    const hasStoredKey = keys.some(({ node, fromMs }) => node === vote.node && fromMs <= event.atMs);
-    add("Nodes", vote.node, { ...voteMark(vote, call, hasStoredKey), worker, ...at(event.atMs) });
+function addVotes(history: History, add: Add): void {
+  const withheld = withheldVotes(history);
+  for (const [node, bars] of withheld) for (const bar of bars) add("Nodes", node, bar);
+  for (const event of history.events) {
+    if (!("votes" in event) || event.kind === "release-returned") continue;
+    const { worker } = event;
+    const call = `${worker}'s ${event.kind.startsWith("extend") ? "extension" : "acquire"}`;
+    const keys = event.kind === "acquire-granted" ? keysOf(history, event) : [];
+    for (const vote of event.votes ?? []) {
+      const hasStoredKey = keys.some(({ node, fromMs }) => node === vote.node && fromMs <= event.atMs);
+      const mayCount = hasStoredKey && !isWithheld(withheld.get(vote.node), event.atMs);
+      const { kind, detail } = voteMark(vote, call, mayCount);
+      const reason = reasonOf(vote, event, history);
+      const explained = reason === undefined ? detail : `${detail} (${reason})`;
+      add("Nodes", vote.node, { kind, detail: explained, worker, ...at(event.atMs) });
+    }
   }
 }
 
-/** A client stops waiting once a quorum has decided. A node that had stored its key by then has still voted for it. */
-function voteMark(vote: Vote, call: string, hasStoredKey: boolean): Pick<Item, "kind" | "detail"> {
+/** A client stops waiting once a quorum has decided. A node whose key may count by then has still voted for it. */
+function voteMark(vote: Vote, call: string, mayCount: boolean): Pick<Item, "kind" | "detail"> {
   const node = `Node ${vote.node}`;
   if (vote.kind === "granted") return { kind: "granted", detail: `${node} granted ${call}` };
   if (vote.kind === "refused") return { kind: "refused", detail: `${node} refused ${call}: ${vote.reason}` };
   if (vote.cause !== NOT_WAITED_FOR)
     return { kind: "unknown", detail: `${node} gave no vote for ${call}: ${vote.cause}` };
-  return hasStoredKey
+  return mayCount
     ? { kind: "granted", detail: `${node} granted ${call}, which had a quorum before this reply arrived` }
     : { kind: "unawaited", detail: `${call} did not wait for ${vote.node}, because the others had decided` };
 }

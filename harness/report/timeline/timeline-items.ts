@@ -1,5 +1,4 @@
 /** The spans of workers and nodes, shared by the terminal and HTML timelines. */
-import { QUARANTINE_KEY } from "../../../src/internal.ts";
 import { isGuardKey } from "../../evidence/keys/guard-silences.ts";
 import type { Hold, HoldEnding } from "../../evidence/leases/holds.ts";
 import type { LifeEnd } from "../../evidence/keys/key-life.ts";
@@ -19,7 +18,8 @@ type BarKind =
   | "paused"
   | "key"
   | "down"
-  | "quarantine";
+  | "quarantine"
+  | "late";
 type MarkKind =
   | "command"
   | "strike"
@@ -134,7 +134,7 @@ const KEY_ENDS: Readonly<Record<LifeEnd["kind"], string>> = {
   "still-there": "the run ended",
 };
 
-/** Adds each node's keys and quarantines, then its outages. */
+/** Adds each node's keys, then its outages. */
 export function addNodes({ history, owners, outages }: RunSpans, add: Add): void {
   for (const key of keyLives(history)) {
     const { node, resource, value, fromMs, toMs, end } = key;
@@ -146,9 +146,6 @@ export function addNodes({ history, owners, outages }: RunSpans, add: Add): void
       const detail = `Node ${node} stored ${whose} for ${resource} until ${KEY_ENDS[end.kind]}`;
       const label = worker ?? lanes.unownedKeyLabel(resource);
       add(node, { kind: "key", fromMs, toMs, worker, resource, label, detail });
-    } else if (resource === QUARANTINE_KEY) {
-      const detail = `The restart guard kept ${node} from voting`;
-      add(node, { kind: "quarantine", fromMs, toMs, label: "quarantined", detail });
     }
   }
   for (const { node, kind, fromMs, toMs } of outages) {
