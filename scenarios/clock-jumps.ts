@@ -53,8 +53,7 @@ const clockJump = defineScenario({
     FOUR_VOTES,
     {
       ...CLOCK_GUARDED,
-      summary:
-        "The simulated textbook algorithm ignores the jump: two holders. The coordinator leaves C out.",
+      summary: "Textbook Redlock ignores the jump: two holders. Our coordinator waits out C's gain.",
     },
     OVERLAP_FENCED,
   ],

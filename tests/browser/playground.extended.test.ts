@@ -24,6 +24,9 @@ afterAll(() => rmSync(cwd, { recursive: true }));
 const untilStatus = (page: Page, status: string) =>
   page.locator(`[aria-busy=false] [role=status][data-status=${status}]`).waitFor({ state: "attached" });
 
+const rowTexts = (page: Page, node: string) =>
+  page.locator(`[data-group=Nodes]:has(.name:text-is("${node}")) .label`).allTextContents();
+
 /** The only request is the page itself. A blob: URL is memory. */
 function expectQuiet({ errors, requests }: OpenPage, url = site): void {
   expect(errors).toEqual([]);
@@ -89,6 +92,44 @@ describe("the playground in Chromium", () => {
       expect(await page.locator(".is-violation").count()).toBe(0);
       await page.locator(".pg-primary").click();
     }
+  });
+
+  it("switches the tour to our coordinator, and draws why C's vote is late", async () => {
+    const opened = await open(`${site}#case=3`, { height: 720 });
+    const { page } = opened;
+    await untilStatus(page, "broken");
+    await page.getByRole("radio", { name: "textbook Redlock", checked: true }).press("ArrowRight");
+    await untilStatus(page, "held");
+    expect(await rowTexts(page, "C")).toContain("clock gained 2.0 s: this vote counts 1.0 s later");
+    expect(await collidingLabels(page)).toEqual([]);
+
+    await page.setViewportSize({ width: 400, height: 900 });
+    await expect.poll(() => rowTexts(page, "C")).toContain("clock gained 2.0 s");
+    await page.locator(".pg-primary").click();
+    await expect.poll(() => rowTexts(page, "C")).toContain("may have lost keys: no vote for 1.0 s");
+    expect(await page.getByRole("radio", { name: "our coordinator" }).isChecked()).toBe(true);
+    expectQuiet(opened);
+  });
+
+  it("switches a scenario to our coordinator, whose schedule the CLI replays", async () => {
+    const { page } = await open(`${site}#scenario=S44&variant=plain`);
+    const coordinator = page.getByRole("radio", { name: "our coordinator" });
+    await untilStatus(page, "broken");
+    await coordinator.check();
+    await untilStatus(page, "held");
+    await page.reload();
+    await untilStatus(page, "held");
+    expect(await rowTexts(page, "C")).toContain("evicted keys: no vote for 1.0 s");
+    await download(page, "schedule.json");
+    expect(await cliRuns("replay", "schedule.json")).toMatchObject([
+      { digest: await page.textContent("#digest") },
+    ]);
+
+    await page.selectOption("#scenario", "S12");
+    await expect.poll(() => page.url()).toContain("S12&variant=plain&lock=coordinator");
+    await page.selectOption("#variant", "wall-clock");
+    await untilStatus(page, "broken");
+    expect([await coordinator.isDisabled(), await coordinator.isChecked()]).toEqual([true, false]);
   });
 
   it("has both arguments in the tour, and ends it with the evaluation's answers", async () => {

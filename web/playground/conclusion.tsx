@@ -7,9 +7,10 @@ export function Conclusion(): JSX.Element {
     <section id="conclusion" class="tour-debate">
       <h2>So which lock should you use?</h2>
       <p>
-        Redlock handles cases 6 and 7. The restart guard handles case 4. Cases 1, 2, 3 and 5 need a fencing
-        token that the resource checks. The lab's evaluation puts Redis, PostgreSQL, etcd and ZooKeeper under
-        the same faults, and its answer depends on what you protect:
+        Textbook Redlock handles cases 6 and 7. The restart guard handles case 4. Our coordinator also handles
+        cases 3 and 5. With any lock, cases 1 and 2 need a fencing token that the resource checks. The lab's
+        evaluation puts Redis, PostgreSQL, etcd and ZooKeeper under the same faults, and its answer depends on
+        what you protect:
       </p>
       <div class="tour-sides">
         {ANSWERS.map(({ situation, advice }) => (

@@ -7,13 +7,16 @@ import {
   type NumberControl,
   RANGES,
   RESTART_POLICIES,
+  runsTextbook,
   type Setup,
   setUp,
   type Values,
+  whyNoCoordinator,
   without,
 } from "../../harness/modes/playground/controls.ts";
-import { type Route, select } from "../../harness/modes/playground/route.ts";
+import { type Route, select, withLock } from "../../harness/modes/playground/route.ts";
 import { SCENARIOS } from "../../scenarios/index.ts";
+import { LockSwitch } from "./lock-switch.tsx";
 import { Result } from "./result.tsx";
 import { type Draft, type Navigate, useDraft } from "./use-draft.ts";
 
@@ -65,13 +68,14 @@ export function ScenarioView(props: ViewProps): JSX.Element {
         () => (
           <Picker {...props} />
         ),
-        [route.scenario, route.variant],
+        [route.scenario, route.variant, route.lock],
       )}
       <h1>{route.scenario.title}</h1>
       <p class="pg-lead">
         {route.scenario.summary}
         <br />
-        <b>With this variant's defaults:</b> {route.variant.summary}
+        <b>With {runsTextbook(route.variant) && "textbook Redlock and "}this variant's defaults:</b>{" "}
+        {route.variant.summary}
       </p>
       <div class="split">
         <Settings {...props} navigate={navigate} setup={setup} draft={draft} />
@@ -95,8 +99,9 @@ export function ScenarioView(props: ViewProps): JSX.Element {
   );
 }
 
-function Picker({ route: { scenario, variant }, navigate }: ViewProps): JSX.Element {
-  const open = (id: string, name?: string): void => navigate({ view: "scenario", ...select(id, name) });
+function Picker({ route: { scenario, variant, lock }, navigate }: ViewProps): JSX.Element {
+  const open = (id: string, name?: string): void =>
+    navigate({ view: "scenario", ...withLock(select(id, name), lock) });
   return (
     <div class="pg-picker">
       <label for="scenario">Scenario</label>
@@ -127,6 +132,7 @@ function Settings(props: FormProps): JSX.Element {
     navigate({ ...route, changes: { ...route.changes, ...changes } });
   return (
     <section class="card pg-settings" aria-label="Settings">
+      <LockField {...props} />
       {NUMBER_CONTROLS.filter((control) => control !== "seed").map((control) => (
         <NumberField key={control} {...props} control={control} />
       ))}
@@ -161,6 +167,18 @@ function Settings(props: FormProps): JSX.Element {
         </button>
       )}
     </section>
+  );
+}
+
+function LockField({ route, navigate }: ViewProps): JSX.Element {
+  const reason = whyNoCoordinator(route);
+  return (
+    <LockSwitch
+      lock={runsTextbook(route.variant) ? route.lock : undefined}
+      hint={reason ?? "Our coordinator also watches each node's clock and evictions."}
+      isDisabled={reason !== undefined}
+      onChange={(lock) => navigate({ view: "scenario", ...withLock(route, lock) })}
+    />
   );
 }
 

@@ -1,16 +1,19 @@
 /** The parts of the tour of Kleppmann's cases that the playground and a report share. */
 import type { JSX } from "preact";
-import { TOUR, tourFragment, type TourStep } from "../../harness/modes/playground/tour.ts";
+import { TOUR, tourFragment, type TourPlace, type TourStep } from "../../harness/modes/playground/tour.ts";
 import { ARTICLE_URL, REPLY_URL } from "../../scenarios/kleppmann.ts";
 import "./tour.css";
 
-export function CaseTabs({ current }: { readonly current: number }): JSX.Element {
+export function CaseTabs({
+  current,
+  lock,
+}: { readonly current: number } & Pick<TourPlace, "lock">): JSX.Element {
   return (
     <nav class="tour-steps" aria-label="Cases">
       {TOUR.map(({ name }, index) => (
         <a
           key={name}
-          href={tourFragment({ step: index + 1, isFixed: false })}
+          href={tourFragment({ step: index + 1, isFixed: false, lock })}
           aria-current={index + 1 === current && "step"}
         >
           <b>{index + 1}</b> <span>{name}</span>

@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 import { SCENARIOS } from "../../../scenarios/index.ts";
 import { planFromJson } from "../../model/plan/plan-from-json.ts";
-import { CONTROLS, setUp, type Values } from "./controls.ts";
+import { CONTROLS, setUp, type Values, whyNoCoordinator } from "./controls.ts";
 import { runJob } from "./jobs.ts";
-import { select } from "./route.ts";
-import { TOUR } from "./tour.ts";
+import { select, withLock } from "./route.ts";
+import { TOUR, tourVariant } from "./tour.ts";
 
 async function run(id: string, changes: Partial<Values>, variant?: string) {
   const result = await runJob(setUp({ ...select(id, variant), changes }).experiment!);
@@ -68,5 +68,40 @@ describe("playground controls", () => {
     expect((await run(scenario, changes, failingVariant)).status).toBe(
       "nodes" in changes ? "broken" : "held",
     );
+  });
+});
+
+describe("the playground's coordinator", () => {
+  async function statusOf(id: string, variant: string) {
+    const result = await runJob(setUp({ ...select(id, variant), lock: "coordinator" }).experiment!);
+    return "error" in result ? result.error : result.view.headline.status;
+  }
+
+  it("needs fencing only in the tour's first two cases", async () => {
+    const statuses = (isFixed: boolean) =>
+      Promise.all(TOUR.map((step) => statusOf(step.scenario, tourVariant(step, "coordinator", isFixed))));
+    const others = ["held", "held", "held", "held", "held"];
+
+    expect(await statuses(false)).toEqual(["broken", "broken", ...others]);
+    expect(await statuses(true)).toEqual(["contained", "contained", ...others]);
+  });
+
+  it("has its guard on, whatever the restart policy was", () => {
+    const { experiment } = setUp(
+      withLock({ ...select("S14"), changes: { restart: "delayed" } }, "coordinator"),
+    );
+
+    expect(experiment!.plan).toMatchObject({
+      strategy: "coordinator",
+      settings: { restartGuard: true, delayedRestart: false },
+    });
+  });
+
+  it.each(SCENARIOS)("is offered for the variants of $id in which it gets a verdict", async (scenario) => {
+    for (const { name, strategy = "redlock" } of scenario.variants) {
+      const hasVerdict =
+        strategy === "redlock" && ["held", "contained", "broken"].includes(await statusOf(scenario.id, name));
+      expect(whyNoCoordinator(select(scenario.id, name)) === undefined, name).toBe(hasVerdict);
+    }
   });
 });

@@ -5,7 +5,7 @@ import { UsageError } from "../../model/errors.ts";
 import type { Fault, PlannedFault } from "../../model/faults/fault.ts";
 import { digestOf } from "../../model/history/digest.ts";
 import type { LabSettings } from "../../model/plan/lab-settings.ts";
-import { resolvePlan } from "../../model/plan/resolve-plan.ts";
+import { DEFAULT_STRATEGY, resolvePlan } from "../../model/plan/resolve-plan.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import type { Expectations, Scenario, Variant } from "../../model/plan/scenario.ts";
 import { NODE_COUNT_MAX } from "../../model/plan/settings-schema.ts";
@@ -14,6 +14,9 @@ export const NUMBER_CONTROLS = ["ttl", "pause", "jump", "delay", "nodes", "quoru
 export const CONTROLS = [...NUMBER_CONTROLS, "restart", "fencing"] as const;
 export const RESTART_POLICIES = ["unguarded", "delayed", "guarded"] as const;
 
+export const LOCKS = ["redlock", "coordinator"] as const;
+
+export type Lock = (typeof LOCKS)[number];
 export type NumberControl = (typeof NUMBER_CONTROLS)[number];
 export type Control = (typeof CONTROLS)[number];
 
@@ -21,6 +24,11 @@ export interface Values extends Readonly<Record<NumberControl, number>> {
   readonly restart: (typeof RESTART_POLICIES)[number];
   readonly fencing: boolean;
 }
+
+export const LOCK_NAMES: Readonly<Record<Lock, string>> = {
+  redlock: "textbook Redlock",
+  coordinator: "our coordinator",
+};
 
 export const RANGES: Readonly<Record<NumberControl, readonly [min: number, max: number]>> = {
   ttl: [10, 60_000],
@@ -35,6 +43,8 @@ export const RANGES: Readonly<Record<NumberControl, readonly [min: number, max: 
 export interface Selection {
   readonly scenario: Scenario;
   readonly variant: Variant;
+  /** `redlock` leaves a variant the lock that it names, such as a mutant. */
+  readonly lock: Lock;
   readonly changes: Partial<Values>;
 }
 
@@ -73,10 +83,33 @@ export function setUp(selection: Selection): Setup {
     return { values: { ...values, ...selection.changes }, disabled, problem };
   }
   const isChanged = digestOf(plan) !== digestOf(original);
-  const experiment = isChanged
-    ? { plan: withOpenOutcome(plan), expect: OPEN_OUTCOME, original }
-    : { plan, expect: selection.variant.expect };
+  // A variant's expected verdicts are those of its own lock.
+  const experiment =
+    isChanged || selection.lock === "coordinator"
+      ? { plan: withOpenOutcome(plan), expect: OPEN_OUTCOME, ...(isChanged && { original }) }
+      : { plan, expect: selection.variant.expect };
   return { values: valuesOf(plan), disabled, experiment };
+}
+
+const OTHER_NODE_LIST = "Our coordinator refuses W1's shorter node list, so the two clients never compete.";
+
+/** The variants in which the guard stops a step that the rest of the timeline waits for. */
+const STOPPED_BY_GUARD: Readonly<Record<string, string>> = {
+  "S46 restarted":
+    "Our coordinator refuses W1's extension on the restarted nodes, and W2 starts only after that extension.",
+  "S49 plain": OTHER_NODE_LIST,
+  "S49 fenced": OTHER_NODE_LIST,
+};
+
+/** Why the coordinator cannot take the place of the variant's lock. `undefined` if it can. */
+export function whyNoCoordinator({ scenario, variant }: Selection): string | undefined {
+  return runsTextbook(variant)
+    ? STOPPED_BY_GUARD[`${scenario.id} ${variant.name}`]
+    : `This variant is about another lock: ${variant.strategy}.`;
+}
+
+export function runsTextbook({ strategy = DEFAULT_STRATEGY }: Variant): boolean {
+  return strategy === DEFAULT_STRATEGY;
 }
 
 export function without(changes: Partial<Values>, control: Control): Partial<Values> {
@@ -110,7 +143,7 @@ function tryPlan(selection: Selection): RunPlan | string {
 }
 
 /** Unlike `run`, this accepts settings that defeat the variant's purpose: finding those is the point. */
-function planOf({ scenario, variant, changes }: Selection): RunPlan {
+function planOf({ scenario, variant, lock, changes }: Selection): RunPlan {
   const { ttl, nodes, quorum, fencing, restart, seed = 1 } = changes;
   const overrides: Partial<LabSettings> = {
     ...(ttl !== undefined && { ttlMs: ttl }),
@@ -118,8 +151,12 @@ function planOf({ scenario, variant, changes }: Selection): RunPlan {
     ...(quorum !== undefined && { quorum }),
     ...(fencing !== undefined && { fencing }),
     ...(restart && { delayedRestart: restart === "delayed", restartGuard: restart === "guarded" }),
+    ...(lock === "coordinator" && { restartGuard: true }),
   };
-  const plan = resolvePlan({ scenario, variant, overrides, seed: String(seed) });
+  const resolved = resolvePlan({ scenario, variant, overrides, seed: String(seed) });
+  // The whole stack needs Node.js, so a browser runs the coordinator's procedures and guard.
+  const plan: RunPlan =
+    lock === "coordinator" ? { ...resolved, strategy: lock, asProcedures: true } : resolved;
   return FAULT_CONTROLS.reduce((sized, control) => resizeFaults(sized, control, changes[control]), plan);
 }
 
@@ -153,7 +190,7 @@ const baselines = new Map<string, Baseline>();
 
 /** The variant without changes. It is cached because every move of a slider needs it. */
 export function baselineOf(selection: Selection): Baseline {
-  const key = `${selection.scenario.id} ${selection.variant.name}`;
+  const key = `${selection.scenario.id} ${selection.variant.name} ${selection.lock}`;
   const cached = baselines.get(key);
   if (cached !== undefined) return cached;
   const original = planOf({ ...selection, changes: {} });
@@ -180,9 +217,11 @@ function disabledControls(selection: Selection, plan: RunPlan): Setup["disabled"
     ...(!plan.faults.some(({ fault }) => resetsNode(fault)) && {
       restart: "No node restarts in this scenario.",
     }),
-    ...(timelineWith({ restart: "delayed" }) === timelineWith({ restart: "unguarded" }) && {
-      delayed: "This scenario fixes the downtime, so the restart cannot be delayed.",
-    }),
+    ...(selection.lock === "coordinator" && { restart: "Our coordinator runs with its restart guard on." }),
+    ...(selection.lock === "redlock" &&
+      timelineWith({ restart: "delayed" }) === timelineWith({ restart: "unguarded" }) && {
+        delayed: "This scenario fixes the downtime, so the restart cannot be delayed.",
+      }),
     ...(plan.settings.nodeCount === 1 && { nodes: ONE_MASTER, quorum: ONE_MASTER }),
   };
 }

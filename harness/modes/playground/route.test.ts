@@ -6,6 +6,8 @@ const S07 = "#scenario=S07&variant=plain";
 describe("playground URLs", () => {
   it.each([
     "#case=3&fix=on",
+    "#case=1&lock=coordinator&fix=on",
+    `${S07}&lock=coordinator&jump=500`,
     "#history",
     `${S07}&ttl=2000&jump=-50&nodes=7&quorum=5&seed=9&fencing=off`,
     "#scenario=S14&variant=guarded&restart=delayed",
@@ -21,6 +23,13 @@ describe("playground URLs", () => {
     ["#scenario=s07&variant=nope", S07, "quorum-4"],
     ["#scenario=kleppmann-clock-jump&qorum=4", S07, "qorum"],
     [`${S07}&ttl=2s&quorum=4`, `${S07}&quorum=4`, "ttl=2s"],
+    [`${S07}&lock=etcd`, S07, "lock=etcd"],
+    ["#scenario=S12&variant=wall-clock&lock=coordinator", "#scenario=S12&variant=wall-clock", "another lock"],
+    [
+      "#scenario=S14&lock=coordinator&restart=unguarded",
+      "#scenario=S14&variant=plain&lock=coordinator",
+      "guard on",
+    ],
     [`${S07}&ttl=`, S07, "ttl="],
     [`${S07}&pause=5`, S07, "pause=5"],
     [`${S07}&fencing=maybe`, S07, "fencing=maybe"],

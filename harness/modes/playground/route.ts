@@ -7,9 +7,13 @@ import {
   baselineOf,
   type Control,
   CONTROLS,
+  type Lock,
+  LOCKS,
   RESTART_POLICIES,
   type Selection,
   type Values,
+  whyNoCoordinator,
+  without,
 } from "./controls.ts";
 import { tourFragment, type TourPlace } from "./tour.ts";
 
@@ -30,6 +34,7 @@ export function formatRoute(route: Route): string {
   if (route.view === "history") return "#history";
   if (route.view === "tour") return tourFragment(route);
   const query = new URLSearchParams({ scenario: route.scenario.id, variant: route.variant.name });
+  if (route.lock === "coordinator") query.set("lock", route.lock);
   for (const control of CONTROLS) {
     const value = route.changes[control];
     if (typeof value === "boolean") query.set(control, value ? "on" : "off");
@@ -65,13 +70,15 @@ type Take = <Value>(name: string, parse: (text: string) => Value) => Value | und
 function readTour(take: Take): Route {
   const steps = KLEPPMANN_CASES.map((_, index) => String(index + 1));
   const step = Number(take("case", (text) => oneOf(text, steps)) ?? 1);
-  return { view: "tour", step, isFixed: take("fix", isOn) ?? false };
+  const lock = take("lock", (text) => oneOf(text, LOCKS)) ?? "redlock";
+  return { view: "tour", step, lock, isFixed: take("fix", isOn) ?? false };
 }
 
 function readScenario(take: Take): Route | undefined {
   const first = take("scenario", select);
   if (first === undefined) return undefined;
-  const selection = take("variant", (name) => select(first.scenario.id, name)) ?? first;
+  const named = take("variant", (name) => select(first.scenario.id, name)) ?? first;
+  const selection = { ...named, lock: take("lock", (text) => parseLock(text, named)) ?? named.lock };
   const { disabled } = baselineOf(selection);
   const changes: Partial<Values> = {};
   for (const control of CONTROLS) {
@@ -83,6 +90,20 @@ function readScenario(take: Take): Route | undefined {
     Object.assign(changes, change);
   }
   return { view: "scenario", ...selection, changes };
+}
+
+function parseLock(text: string, selection: Selection): Lock {
+  const lock = oneOf(text, LOCKS);
+  const reason = lock === "coordinator" ? whyNoCoordinator(selection) : undefined;
+  if (reason !== undefined) throw new UsageError(reason);
+  return lock;
+}
+
+/** The selection with this lock, if its variant can run it. The coordinator has its own restart policy. */
+export function withLock(selection: Selection, lock: Lock): Selection {
+  if (lock === "redlock") return { ...selection, lock };
+  if (whyNoCoordinator(selection) !== undefined) return selection;
+  return { ...selection, lock, changes: without(selection.changes, "restart") };
 }
 
 function parseChange(control: Control, text: string): Partial<Values> {
@@ -104,7 +125,7 @@ export function select(name: string, variantName?: string): Selection {
   if (scenario === undefined) throw new UsageError("There is no such scenario. Pick one under Scenarios.");
   const { variants } = scenario;
   const variant = variants.find((each) => variantName === undefined || each.name === variantName);
-  if (variant !== undefined) return { scenario, variant, changes: {} };
+  if (variant !== undefined) return { scenario, variant, lock: "redlock", changes: {} };
   throw new UsageError(`${scenario.id} has these variants: ${variants.map((each) => each.name).join(", ")}.`);
 }
 

@@ -1,6 +1,6 @@
 /** The guided tour: our paraphrase of both articles, for each of Kleppmann's cases. */
 import { type ArticleCase, KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
-import type { Values } from "./controls.ts";
+import type { Lock, Values } from "./controls.ts";
 
 interface Lesson {
   readonly argument: string;
@@ -10,10 +10,15 @@ interface Lesson {
   readonly fix: string;
   /** The difference to look for in the mitigated run. */
   readonly fixed: string;
+  /** What our coordinator does in this case. */
+  readonly coordinator: string;
   /** A follow-up experiment on the failing variant. */
   readonly question: string;
   readonly changes: Partial<Values>;
 }
+
+const HAS_TIME_CHECK =
+  "Both locks check the elapsed time. To show the failure, we switch that check off in textbook Redlock.";
 
 const LESSONS: Readonly<Record<string, Lesson>> = {
   S01: {
@@ -25,6 +30,7 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
       "This affects every lock that expires, not only Redlock. A resource that can check tokens could also do a check-and-set on the lock's random value.",
     fix: "Check fencing tokens",
     fixed: "W1 still wakes up and writes, but its token is older than W2's. The resource rejects its write.",
+    coordinator: "Both locks fail here, because no lock can stop a paused client.",
     question: "What if the pause is shorter than the TTL?",
     changes: { pause: 500 },
   },
@@ -37,6 +43,7 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
       "As with a pause, a delay after the lock was acquired defeats every lock that expires. Redlock is no worse here than the others.",
     fix: "Check fencing tokens",
     fixed: "W1's write still arrives late, but its token is older than W2's. The resource rejects it.",
+    coordinator: "Both locks fail here, because no lock can stop a write that is on its way.",
     question: "What if the write is only 50 ms late?",
     changes: { delay: 50 },
   },
@@ -50,6 +57,8 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
     fix: "Check fencing tokens",
     fixed:
       "Both clients still hold the lock, so the violation remains. The data is safe, because the resource rejects W1's older token.",
+    coordinator:
+      "Our coordinator is a second fix, and needs no tokens. It notices the jump, and counts C's vote only after W1's lease has ended.",
     question: "What if a lock needs four votes of five?",
     changes: { quorum: 4 },
   },
@@ -61,6 +70,7 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
       "Redlock allows two remedies: sync every write to disk, or keep a crashed node out until all its locks have expired.",
     fix: "Use the restart guard",
     fixed: "C is back but does not vote for one TTL. W2 has to wait, and the leases no longer overlap.",
+    coordinator: "Our coordinator has the restart guard on by default, so C does not vote for one TTL.",
     question: "What if C stays down for a whole TTL?",
     changes: { restart: "delayed" },
   },
@@ -73,6 +83,8 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
     fix: "Check fencing tokens",
     fixed:
       "C still returns early, and both clients hold the lock. The data is safe, because the resource rejects W1's older token.",
+    coordinator:
+      "Our coordinator is a second fix, and needs no tokens. It notices the restart, and keeps C from voting for one TTL.",
     question: "Do seven nodes help?",
     changes: { nodes: 7 },
   },
@@ -84,6 +96,7 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
       "Redlock does not have this flaw. The client reads its clock before and after collecting votes, and gives up if the TTL is spent.",
     fix: "Check the elapsed time",
     fixed: "W1 wakes up, sees that its TTL is spent and gives up. Only W2 gets a lease.",
+    coordinator: HAS_TIME_CHECK,
     question: "What if the pause is shorter than the TTL?",
     changes: { pause: 500 },
   },
@@ -95,6 +108,7 @@ const LESSONS: Readonly<Record<string, Lesson>> = {
     answer: "The elapsed-time check covers every delay during acquisition, whatever its cause.",
     fix: "Check the elapsed time",
     fixed: "W1 stops waiting when its TTL is spent. Only W2 gets a lease.",
+    coordinator: HAS_TIME_CHECK,
     question: "What if the votes are only 300 ms late?",
     changes: { delay: 300 },
   },
@@ -136,11 +150,23 @@ export const TOUR: readonly TourStep[] = KLEPPMANN_CASES.map((articleCase) => {
   return { ...articleCase, ...lesson };
 });
 
-/** A case, counted from 1, and the position of its switch. */
+/** A case, counted from 1, and the positions of its switches. */
 export interface TourPlace {
   readonly step: number;
   readonly isFixed: boolean;
+  /** Only the playground has this switch. */
+  readonly lock?: Lock | undefined;
 }
 
-export const tourFragment = ({ step, isFixed }: TourPlace): string =>
-  `#case=${step}${isFixed ? "&fix=on" : ""}`;
+export const tourFragment = ({ step, isFixed, lock }: TourPlace): string =>
+  `#case=${step}${lock === "coordinator" ? "&lock=coordinator" : ""}${isFixed ? "&fix=on" : ""}`;
+
+/** Whether the case fails with this lock until its fix is on. Only the limits of every lease get past the coordinator. */
+export const needsFix = ({ weakness }: TourStep, lock: Lock): boolean =>
+  lock === "redlock" || weakness === "lease";
+
+/** The variant that the playground runs. A fix other than fencing is part of the coordinator. */
+export function tourVariant(step: TourStep, lock: Lock, isFixed: boolean): string {
+  const isMitigated = needsFix(step, lock) ? isFixed : step.remedy !== "fencing";
+  return isMitigated ? step.mitigatedVariant : step.failingVariant;
+}
