@@ -23,6 +23,8 @@ export interface LabRequest {
    * coordinator are allowed; those expected of this strategy fail the run.
    */
   readonly strategy?: string | undefined;
+  /** As in a plan: the simulator runs the coordinator without its whole stack. */
+  readonly asProcedures?: true | undefined;
   /** The adapter claims no restart guard, so guarded variants run only if `variants` names them. */
   readonly lacksRestartGuard?: boolean;
   /** Evidence of this kind or worse fails a run, expected or not, and no other evidence does. */

@@ -170,7 +170,8 @@ function listRun(
       { ...planRequest, ...selectClient(selected.scenario.system, selected.variant.strategy) },
       settingsUnderTest(settings, request.strategy),
     );
-    const plan = withTimeForQuarantine(planned);
+    const { asProcedures } = request;
+    const plan = withTimeForQuarantine({ ...planned, ...(asProcedures && { asProcedures }) });
     assertSupported(plan.strategy, request.backend);
     const whyNot = isForeign ? whyNotForeign(variant, settings, plan) : undefined;
     return { ...listed, plan, whyNot: whyNot ?? unsupportedReason(plan, request.backend) };

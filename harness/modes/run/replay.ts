@@ -57,6 +57,7 @@ export async function replay(
     repeat: options.repeat,
     concurrency: options.concurrency,
     seed: plan.seed,
+    asProcedures: plan.asProcedures,
     failOn,
     accept: recorded.accept,
   };
@@ -130,7 +131,7 @@ function keepRecorded({ file, plan }: RecordedRun, { out, repeat }: ReplayOption
 
 /** Wraps the recorded plan as a scenario with one variant. */
 function scenarioOf({ plan, expect, title, summary }: RecordedRun): Scenario {
-  const { version: _version, seed: _seed, nodes: _nodes, ...rest } = plan;
+  const { version: _version, seed: _seed, nodes: _nodes, asProcedures: _asProcedures, ...rest } = plan;
   const { scenario, variant, system, strategy, settings, ...timeline } = rest;
   return {
     id: scenario,
