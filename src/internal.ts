@@ -3,7 +3,7 @@ export type { AcquireOutcome, AcquireRequest } from "./core/acquisition.ts";
 export { survey } from "./core/configuration/guard-survey.ts";
 export { commandOf, sendOf } from "./core/effects.ts";
 export { Future, start } from "./core/future.ts";
-export { purposeOf, termsOf, type Voter } from "./core/guard/ballot.ts";
+export { purposeOf, type Voter } from "./core/guard/ballot.ts";
 export { RECORD_TTL_MS } from "./core/guard/evictions.ts";
 export { Gate } from "./core/guard/gate.ts";
 export type { GuardChange } from "./core/guard/guard-admission.ts";
