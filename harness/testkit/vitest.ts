@@ -15,6 +15,7 @@ export type { RunResult } from "../verdict/run-result.ts";
 export { after, applied, at, granted, healed } from "../model/plan/builders.ts";
 export {
   backUpNode,
+  configureNode,
   crashNode,
   crashWorker,
   cutLink,

@@ -39,12 +39,17 @@ export function* acquire(
 ): Procedure<AcquireOutcome> {
   const giveUpAtMs = queue?.giveUpAtMs ?? (yield* now()) + request.waitMs;
   let cutCount = 0;
+  let attemptRules = rules;
   for (let attemptCount = 1; ; attemptCount++) {
     const handOff = queue?.handOff;
-    const attempting = attempt(request, { attemptCount, swap: handOff, giveUpAtMs }, rules);
+    const attempting = attempt(request, { attemptCount, swap: handOff, giveUpAtMs }, attemptRules);
     const outcome = yield* handOff === undefined ? attempting : withHandOff(attempting, handOff, rules);
     if (outcome.kind === "granted") return outcome;
-    if (wasCutOff(outcome) && ++cutCount <= CUTS_MAX) continue;
+    if (wasCutOff(outcome) && ++cutCount <= CUTS_MAX) {
+      // The new connection is not there yet, and with a `nodeTimeoutMs` a round would not wait for it.
+      attemptRules = { ...rules, awaitsReconnect: true };
+      continue;
+    }
     if (queue !== undefined) yield* queue.afterFailure(outcome);
     const failedAtMs = yield* now();
     if (failedAtMs >= giveUpAtMs || attemptCount >= ATTEMPTS_MAX || isFinal(outcome, rules)) {

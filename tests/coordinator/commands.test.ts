@@ -1,9 +1,11 @@
 /** Holds the table "Commands" in docs/reference/lock-servers.md. Some services bill each command. */
 import { setTimeout as delay } from "node:timers/promises";
-import { expect, test } from "vitest";
+import { Redis } from "ioredis";
+import { expect, onTestFinished, test } from "vitest";
+import { Redlock as DropIn } from "../../src/drop-in.ts";
 import { Redlock } from "../../src/index.ts";
 import type { ConfiguredServer } from "../servers/configured-servers.fixture.ts";
-import { NODE_TIMEOUT_MS, startServer } from "./deployment.fixture.ts";
+import { NODE_TIMEOUT_MS, openClient, startServer } from "./deployment.fixture.ts";
 
 const TTL_MS = 30_000;
 const WATCHED_MS = 2000;
@@ -65,4 +67,23 @@ test("a waiter reads the key, and makes no further attempt", async () => {
   const { ping: _ping, ...counts } = await commandsDuring(server, () => delay(WATCHED_MS));
 
   expect(counts).toEqual({ get: atMost(WATCHED_MS / 20) });
+});
+
+test("ready() sleeps through a quarantine whose end it knows", async () => {
+  const server = await startServer();
+  openClient([server.url])
+    .ready({ waitMs: TTL_MS * 100 })
+    .catch(() => undefined);
+  await delay(1000);
+
+  expect(await commandsDuring(server, () => delay(WATCHED_MS))).toEqual({ ping: atMost(4), time: atMost(4) });
+});
+
+test("a /drop-in client reads the clock before its first lock", async () => {
+  const server = await startServer();
+  const connection = new Redis(server.url);
+  const standby = new DropIn([connection], { restartGuard: { maxTtlMs: TTL_MS } });
+  onTestFinished(() => standby.quit());
+
+  await expect.poll(() => server.ask("INFO", "commandstats")).toContain("cmdstat_time");
 });

@@ -39,6 +39,18 @@ test("a lock that is shorter than the silence timeout survives too, even if the 
   expect(proxy.dialledAtMs).toHaveLength(3);
 });
 
+test("an acquire that such a reconnect cuts off is repeated", async () => {
+  const { proxy, client, lock } = await holdLock(600_000);
+  const short = await client.acquire("short", 2000, WAIT);
+  proxy.hold();
+
+  // The extension ends the connection long before this attempt's round does.
+  const [other] = await Promise.all([client.acquire("stock", TTL_MS * 10), short.extend(TTL_MS)]);
+
+  expect([other.signal.aborted, lock.signal.aborted]).toEqual([false, false]);
+  expect(proxy.dialledAtMs).toHaveLength(2);
+});
+
 test("a silent first connection is not taken for twemproxy", async () => {
   const { proxy, client, lock, breaks } = await holdLock(2000);
   await lock.release();

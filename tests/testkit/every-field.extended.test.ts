@@ -24,10 +24,12 @@ releaseTest("each field changes a run of the coordinator, unless the lab refuses
 
 test("each field changes a run of a user's lock, unless the lab refuses it", async () => {
   const strategy = `${import.meta.dirname}/attentive-lock.fixture.ts`;
-  // This lock reads no replication ID, waits for no replica, kills no connection and has no `withLock`.
+  // This lock reads no replication ID, clock or eviction count, waits for no replica, kills no connection and has no `withLock`.
   // The lab refuses the two job options only after a run, which ignored-jobs.test.ts checks.
   expect(await ignoredRows({ backend, strategy })).toEqual([
     "back-up-node.node",
+    "configure-node.node",
+    "configure-node.to",
     "replicaCount",
     "endsConnections",
     "workload.jobThrows",

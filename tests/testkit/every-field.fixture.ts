@@ -191,6 +191,12 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   "fail-back.replica": { faults: [LAG] },
   "fail-back.snapshotAgeMs": { options: { replicaCount: 0 } },
   "back-up-node": { options: { restartGuard: true } },
+  "configure-node": {
+    when: START,
+    fields: { to: "deny-time" },
+    options: { restartGuard: true },
+    faults: [[HELD, { kind: "jump-clock", node: "A", byMs: 5000 }]],
+  },
   "hold-replication": {
     when: START,
     // W1 must keep its key until the failover is over.

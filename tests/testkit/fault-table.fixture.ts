@@ -171,6 +171,15 @@ function nodeRows(ttlMs: number): Record<string, Row> {
     errors: outage((node) => kit.errors(node, { reply: "OOM", forMs: 3 * ttlMs })),
     skewClock: { effect: TWO_HOLDERS, faults: skew(2), survivor: { faults: skew(1.005) } },
     jumpClock: { effect: TWO_HOLDERS, faults: jump(ttlMs / 2), survivor: { faults: jump(5) } },
+    configureNode: {
+      effect: TWO_HOLDERS,
+      options: { strategy: "coordinator", restartGuard: true },
+      faults: [
+        ...onAll((node) => kit.configureNode(node, { to: "deny-time", ...FROM_THE_START })),
+        ...jump(ttlMs / 2),
+      ],
+      survivor: { faults: jump(ttlMs / 2) },
+    },
     flushScripts: {
       effect: waitOver(ttlMs / 2),
       options: FRAGILE,
