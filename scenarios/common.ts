@@ -143,12 +143,11 @@ export const GUARDED: Variant = {
   },
 };
 
-/** With `--strategy coordinator`, and on real servers, it has one holder. The order of the writes is open, because the rival may have to wait. */
+/** With `--strategy coordinator`, it has one holder. The order of the writes is open, because the rival may have to wait. */
 export const CLOCK_GUARDED: Omit<Variant, "summary"> = {
   name: "guarded-jump",
   settings: { restartGuard: true },
   expect: { ...OVERLAP, actual: "any", stale: "any" },
-  realExpect: { danger: "any" },
   foreign: "turns on the guard of the lab's own clients, and is otherwise the first variant.",
 };
 

@@ -292,7 +292,7 @@ const machineSuspended = defineScenario({
     },
     {
       name: "noticed",
-      summary: "The coordinator counts the suspension, so W1 skips the write.",
+      summary: "The client counts the suspension, so W1 skips the write.",
       settings: { noticesSuspension: true, checkBeforeWrite: true },
       expect: { actual: "invalid" },
     },

@@ -391,7 +391,7 @@ const delayTooShort = defineScenario({
     {
       ...CLOCK_GUARDED,
       summary:
-        "A later jump ends the quarantine: two holders in simulation. The coordinator notices that jump.",
+        "A later jump ends the quarantine: textbook Redlock has two holders. Our coordinator notices that jump.",
       story: quarantineJumpTimeline,
     },
     {

@@ -111,8 +111,7 @@ function checkVariants(scenarios: readonly Scenario[], variants: readonly string
 }
 
 export function onRealServers(variant: Variant): Variant {
-  const { realStory, realExpect } = variant;
-  return { ...variant, ...(realStory && { story: realStory }), ...(realExpect && { expect: realExpect }) };
+  return variant.realStory === undefined ? variant : { ...variant, story: variant.realStory };
 }
 
 function forForeignLock(

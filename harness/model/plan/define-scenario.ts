@@ -61,7 +61,6 @@ const SCENARIO_SCHEMA = namingFields({
         story: timelineBuilder.optional(),
         realStory: timelineBuilder.optional(),
         expect,
-        realExpect: expect.optional(),
         foreign: z
           .union([
             text,

@@ -29,8 +29,6 @@ export interface Variant {
   /** The timeline on real backends, if the simulated one needs timing that a busy machine cannot keep. */
   readonly realStory?: (settings: LabSettings) => ScenarioTimeline;
   readonly expect: Expectations;
-  /** Replaces `expect` on real backends, where the lab's own clients have the whole guard of the coordinator. */
-  readonly realExpect?: Expectations;
   /**
    * Changes for a foreign lock (a module, library or subprocess), whose steps the lab cannot time. A string is the
    * reason why the variant does not apply to one.

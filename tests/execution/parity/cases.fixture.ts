@@ -96,12 +96,16 @@ export const CASES: readonly string[] = [
   ),
 ];
 
-export function planOf(name: string, beatMs: number): RunPlan {
+/** Only the guard of our coordinator notices a clock, and that of each lock notices a flush. Real servers cannot evict one key alone. */
+export const GUARDED_CASES: readonly string[] = ["clock-jump", "fast-clock", "flush"];
+
+/** @param guarded the lock that runs with its restart guard. By default, textbook Redlock runs without it. */
+export function planOf(name: string, beatMs: number, guarded?: string): RunPlan {
   const [firstName = "", secondName] = name.split(" + ");
   const first = FAULTS[firstName]!({ beatMs, forMs: 6 * beatMs });
   const second = secondName === undefined ? undefined : FAULTS[secondName]!({ beatMs, forMs: beatMs });
   const kinds = [first.kind, second?.kind ?? ""];
-  const variant = { name: "plain", summary: name, expect: {} };
+  const variant = { name: "plain", summary: name, expect: {}, ...(guarded && { strategy: guarded }) };
   return resolvePlan({
     scenario: {
       id: "parity",
@@ -112,6 +116,7 @@ export function planOf(name: string, beatMs: number): RunPlan {
         ttlMs: TTL_BEATS * beatMs,
         nodeTimeoutMs: beatMs,
         persistence: "aof-everysec",
+        restartGuard: guarded !== undefined,
         replicaCount: kinds.some((kind) => ["fail-over", "fail-back", "hold-replication"].includes(kind))
           ? 1
           : 0,

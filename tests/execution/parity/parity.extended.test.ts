@@ -14,7 +14,7 @@ import { withAttempts } from "../../../harness/runner/attempts.ts";
 import { unmetConditions } from "../../../harness/runner/preconditions.ts";
 import { checkRun } from "../../../harness/verdict/check-run.ts";
 import { sample } from "../../sample.ts";
-import { CASES, planOf } from "./cases.fixture.ts";
+import { CASES, GUARDED_CASES, planOf } from "./cases.fixture.ts";
 
 const BEAT_MS = 200;
 /** If the machine has disturbed a run, the next attempt is this much slower. */
@@ -59,8 +59,25 @@ describe("both backends give the same answer", () => {
   });
 });
 
-async function compare(name: string, beatMs: number) {
-  const plan = planOf(name, beatMs);
+describe.for(["redlock", "coordinator"])(
+  "both backends give the same answer for %s with its guard",
+  (strategy) => {
+    test.concurrent.for(sample(["clock-jump"], GUARDED_CASES))("%s", async (name, { expect }) => {
+      const { last } = await withAttempts(
+        (number) => compare(name, BEAT_MS * SLOWDOWN ** (number - 1), strategy),
+        { isDeterministic: false },
+      );
+
+      expect(last.real, last.whyRepeat).toEqual(last.model);
+      expect(last.unmet).toEqual([]);
+      const keepsOneHolder = strategy === "coordinator" || name === "flush";
+      expect(last.real.verdicts.declared).toBe(keepsOneHolder ? "valid" : "invalid");
+    });
+  },
+);
+
+async function compare(name: string, beatMs: number, guarded?: string) {
+  const plan = planOf(name, beatMs, guarded);
   const model = answerOf(await simulated.play(plan, context), plan);
   const history = await local.play(plan, context);
   const real = answerOf(history, plan);

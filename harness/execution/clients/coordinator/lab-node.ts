@@ -1,4 +1,4 @@
-/** The coordinator's node plus the commands that only mutants send, in order on one connection. */
+/** The coordinator's node with the textbook's guard, plus the commands that only mutants send, in order on one connection. */
 import type { Redis } from "ioredis";
 import {
   endpointFromEntry,
@@ -21,6 +21,7 @@ import { LAB_KEY_PREFIX } from "../worker-lock.ts";
 import type { Member } from "../worker-protocol.ts";
 import { tlsIdentity } from "../../infra/resp/server-address.ts";
 import type { LabCommand, LabReply } from "../strategies/lab-effect.ts";
+import { answerAsTextbook } from "./textbook-answers.ts";
 
 const { openClient, RedisNode, systemClock } = await loadRuntime();
 
@@ -51,6 +52,7 @@ export class LabNode {
     const tls = tlsHost === undefined ? {} : { tls: tlsIdentity(tlsHost) };
     const endpoint = endpointFromEntry(url, { keyPrefix, ...tls });
     const client = openClient(endpoint);
+    answerAsTextbook(client);
     this.#client = client;
     const opening = { givenAs: endpoint.place.kind, openClient: () => client };
     this.shipped = new RedisNode(name, opening, () => systemClock.nowMs());

@@ -40,9 +40,11 @@ function withReplicaCheck(lock: WorkerLock, { plan, keyPrefix, clientOptions = {
   };
 }
 
-/** Plans that need more than the public options run the coordinator's procedures directly. */
-function isAsShipped({ strategy, retryJitter, watchedSteps, tokenSource }: WorkerInit): boolean {
+/** Plans that need more than the public options run the coordinator's procedures directly. The textbook's guard is such a need. */
+function isAsShipped(init: WorkerInit): boolean {
+  const { strategy, retryJitter, watchedSteps, tokenSource, longestLifetimeMs } = init;
   if (strategy === COORDINATOR.name) return true;
+  if (longestLifetimeMs !== undefined) return false;
   const isOutsideNodes = tokenSource === "counter" || tokenSource === "replicated-counter";
   return strategy === "redlock" && retryJitter === 1 && watchedSteps.length === 0 && isOutsideNodes;
 }
