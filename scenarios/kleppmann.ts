@@ -20,9 +20,12 @@ export interface ArticleCase {
   readonly callerVariant?: string;
   /** A variant that is no fix. `run kleppmann` includes it, because programs read its result from JSON and JUnit. */
   readonly extraVariant?: string;
-  /** The variant in which the coordinator withstands the fault without fencing. Only its own table runs it. */
-  readonly coordinatorVariant?: string;
+  /** The variant with textbook Redlock as it is: without fencing, and with each defence that matters in this case. */
+  readonly textbookVariant: string;
 }
+
+/** The variants of coordinator-cases.ts. */
+export const COORDINATOR_VARIANTS = { plain: "coordinator", fenced: "coordinator-fenced" } as const;
 
 /** The runs in which a holder draws the lab's token after a pause. */
 export const LATE_TOKEN = {
@@ -38,6 +41,7 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
     weakness: "lease",
     remedy: "fencing",
     scenario: "S01",
+    textbookVariant: "plain",
     failingVariant: "plain",
     mitigatedVariant: "fenced",
     mitigation:
@@ -49,6 +53,7 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
     weakness: "lease",
     remedy: "fencing",
     scenario: "S05",
+    textbookVariant: "plain",
     failingVariant: "plain",
     mitigatedVariant: "fenced",
     mitigation: "Fencing tokens again. Checking the deadline does not help, because the write left in time.",
@@ -59,11 +64,11 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
     weakness: "redis",
     remedy: "fencing",
     scenario: "S07",
+    textbookVariant: "guarded-jump",
     failingVariant: "plain",
     mitigatedVariant: "fenced",
     mitigation:
       "Redlock assumes that node clocks do not jump. If one does, fencing still rejects the stale write.",
-    coordinatorVariant: "guarded-jump",
   },
   {
     claim: "A node crashes before persisting the key and restarts immediately.",
@@ -71,6 +76,7 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
     weakness: "servers",
     remedy: "restart-delay",
     scenario: "S14",
+    textbookVariant: "guarded",
     failingVariant: "plain",
     mitigatedVariant: "guarded",
     callerVariant: "kept-down",
@@ -83,11 +89,11 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
     weakness: "redis",
     remedy: "fencing",
     scenario: "S17",
+    textbookVariant: "guarded-jump",
     failingVariant: "wall-clock-delay",
     mitigatedVariant: "fenced",
     mitigation:
       "A jump shortens every wait that the server's clock measures. Fencing still rejects the stale write.",
-    coordinatorVariant: "guarded-jump",
     extraVariant: "guarded",
   },
   {
@@ -96,6 +102,7 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
     weakness: "lock",
     remedy: "time-check",
     scenario: "S02",
+    textbookVariant: "replies-first",
     failingVariant: "no-validity-check",
     mitigatedVariant: "replies-first",
     callerVariant: "timed",
@@ -108,6 +115,7 @@ export const KLEPPMANN_CASES: readonly ArticleCase[] = [
     weakness: "lock",
     remedy: "time-check",
     scenario: "S06",
+    textbookVariant: "patient",
     failingVariant: "no-validity-check",
     mitigatedVariant: "patient",
     callerVariant: "timed",

@@ -53,24 +53,26 @@ test("--verbose prints the details of every run", async () => {
   for (const { digest } of lastRuns()) expect(text).toContain(digest);
 });
 
-test("kleppmann shows seven failures in order, each followed by a working mitigation", async () => {
+test("kleppmann shows both locks side by side, and what each fix decides", async () => {
   const lines = await linesOf("run kleppmann");
-  const rows = lines.filter((line) => /^\d .* data damaged /.test(line));
+  const rows = lines.filter((line) => /^(Case|\d) /.test(line));
 
-  expect(rows[3]).toContain("Restart guard");
-  expect(rows.map((row) => row.split(/ {2,}/).at(-1))).toEqual([
-    "data safe",
-    "data safe",
-    "2 holders, data safe",
-    "1 holder",
-    "2 holders, data safe",
-    "1 holder",
-    "1 holder",
+  expect(rows.map((row) => row.split(/ {2,}/).slice(1))).toEqual([
+    ["Textbook Redlock", "Our coordinator", "With a change"],
+    ["data damaged", "data damaged", "Fencing: data safe"],
+    ["data damaged", "data damaged", "Fencing: data safe"],
+    ["2 holders, data damaged", "1 holder", "Fencing: data safe"],
+    ["1 holder", "1 holder", "No guard: 2 holders"],
+    ["2 holders, data damaged", "1 holder", "Fencing: data safe"],
+    ["1 holder", "1 holder", "No check: 2 holders"],
+    ["1 holder", "1 holder", "No check: 2 holders"],
   ]);
   expect(lastRuns().flatMap(({ scenario, variant }) => (scenario === "S17" ? variant : []))).toEqual([
     "wall-clock-delay",
     "guarded",
     "fenced",
+    "guarded-jump",
+    "coordinator",
   ]);
 });
 

@@ -6,12 +6,13 @@ import { type ArticleCase, KLEPPMANN_CASES } from "../../scenarios/kleppmann.ts"
 import { loadUserModule } from "../execution/infra/user-module.ts";
 import { messageOf, UsageError } from "../model/errors.ts";
 import { defineScenario } from "../model/plan/define-scenario.ts";
-import type { Scenario } from "../model/plan/scenario.ts";
+import type { Scenario, Variant } from "../model/plan/scenario.ts";
 import type { RunOptions, Selection } from "../modes/run/run.ts";
 import { didYouMean, missingFlagHint } from "./options/missing-flag.ts";
 import { commaList } from "./options/option-values.ts";
 import { COORDINATOR, isForeignLock } from "../model/locks/libraries.ts";
 import { refuseOtherFile } from "../report/results/read-file.ts";
+import { coordinatorVariantsOf } from "../../scenarios/coordinator-cases.ts";
 
 const KLEPPMANN = "kleppmann";
 /** The flags of `run` whose values users mistake for scenarios. */
@@ -25,7 +26,7 @@ export async function selectScenarios(
   catalogue: readonly Scenario[],
   choice: Choice = {},
 ): Promise<Selection> {
-  const known = catalogue.map((scenario) => withNamedFixes(scenario, choice));
+  const known = catalogue.map((scenario) => withNamedVariants(scenario, choice));
   if (names.length === 0) return { scenarios: known, files: new Map() };
   const scenarios = new Map<string, Scenario>();
   const files = new Map<string, string>();
@@ -66,22 +67,33 @@ function splitNames(text: string): readonly string[] {
 const isUsersLock = ({ strategy, exec }: Choice): boolean =>
   exec !== undefined || (strategy !== undefined && isForeignLock(strategy));
 
-function withNamedFixes(scenario: Scenario, choice: Choice): Scenario {
-  const fixes = isUsersLock(choice) ? callerFixesOf(scenario) : [];
-  const named = fixes.filter(({ name }) => choice.variant?.includes(name));
+function withNamedVariants(scenario: Scenario, choice: Choice): Scenario {
+  const added = isUsersLock(choice)
+    ? callerFixesOf(scenario)
+    : coordinatorVariantsOf(scenario, choice.strategy);
+  const named = added.filter(({ name }) => choice.variant?.includes(name));
   return named.length === 0 ? scenario : { ...scenario, variants: [...scenario.variants, ...named] };
 }
 
 function scenarioOfCase(articleCase: ArticleCase, catalogue: readonly Scenario[], choice: Choice): Scenario {
-  const { scenario: id, failingVariant, mitigatedVariant, extraVariant } = articleCase;
-  const scenario = findScenario(id, catalogue);
-  const ownVariant = choice.strategy === COORDINATOR.name ? articleCase.coordinatorVariant : undefined;
-  const listed = [failingVariant, extraVariant, ownVariant, mitigatedVariant].flatMap((wanted) =>
-    scenario.variants.filter(({ name }) => name === wanted),
-  );
-  const [first, ...others] = [...listed, ...(isUsersLock(choice) ? callerFixesOf(scenario) : [])];
-  if (first === undefined) throw new Error(`${id} lacks the variants of its case`);
+  const scenario = findScenario(articleCase.scenario, catalogue);
+  const [first, ...others] = variantsOfCase(articleCase, scenario, choice);
+  if (first === undefined) throw new Error(`${scenario.id} lacks the variants of its case`);
   return { ...scenario, variants: [first, ...others] };
+}
+
+function variantsOfCase(articleCase: ArticleCase, scenario: Scenario, choice: Choice): readonly Variant[] {
+  const { failingVariant, mitigatedVariant, extraVariant, textbookVariant } = articleCase;
+  const called = (...names: readonly (string | undefined)[]): readonly Variant[] =>
+    [...new Set(names)].flatMap((wanted) => scenario.variants.filter(({ name }) => name === wanted));
+  const usual = [failingVariant, extraVariant, mitigatedVariant];
+  if (isUsersLock(choice)) return [...called(...usual), ...callerFixesOf(scenario)];
+  const ofCoordinator = coordinatorVariantsOf(scenario, choice.strategy);
+  // The usual variants would switch off its restart guard.
+  if (choice.strategy === COORDINATOR.name) return ofCoordinator;
+  if (choice.strategy !== undefined) return called(...usual);
+  // Both locks, side by side.
+  return [...called(...usual, textbookVariant), ...ofCoordinator.slice(0, 1)];
 }
 
 function findScenario(name: string, known: readonly Scenario[]): Scenario {

@@ -6,6 +6,7 @@ import type { RunOutcome, RunResult } from "../verdict/run-result.ts";
 import { type Palette, plainText, truncate, WIDTH_DEFAULT } from "../report/text.ts";
 import type { Progress } from "../runner/lab-request.ts";
 import { oneLine } from "../report/failure.ts";
+import { runName } from "../model/locks/lock-names.ts";
 
 const CLEAR_LINE = "\r\u001b[2K";
 /** Piped output gets at most this many progress lines, at least `STEP_RUNS_MIN` runs apart. */
@@ -83,8 +84,9 @@ export class ProgressLines {
       !this.#output.isTerminal && this.#total > 2 * step && this.#finishedCount < this.#total;
     if (this.#verbose) {
       const seconds = `${(result.durationMs / 1000).toFixed(1)} s`;
+      const name = `${runName(result)} #${result.repetition}`;
       const line = this.#fit(
-        `${SIGNS[result.outcome]} ${nameOf(result).padEnd(NAME_COLUMNS)} ${seconds}  ${headlineOf(result).text}`,
+        `${SIGNS[result.outcome]} ${name.padEnd(NAME_COLUMNS)} ${seconds}  ${headlineOf(result).text}`,
       );
       this.#print(isFailed(result) ? this.#palette.bad(line) : line);
     } else if (showsCounts && this.#finishedCount % step === 0) this.#print(this.#counts());

@@ -22,9 +22,10 @@ import { type Block, blocksMarkdown, textBlock } from "./blocks.ts";
 import { CODE_OF_OUTCOME, CODE_OF_THRESHOLD, EXIT_CODES, exitText, outcomeWord } from "./exit-code.ts";
 import { isServiceRun } from "./terminal/service-report.ts";
 import { remainsTexts } from "./summary/remains.ts";
-import { hasOverlap, runSummary, soleStrategyOf } from "./summary/run-summary.ts";
-import { lockText, noBugText, UNREAD_TEXT } from "./summary/summary.ts";
+import { hasOverlap, runSummary, soleStrategyOf, testedLockText } from "./summary/run-summary.ts";
+import { noBugText, UNREAD_TEXT } from "./summary/summary.ts";
 import { firstSentence, plainText } from "./text.ts";
+import { isGuardOff, runName } from "../model/locks/lock-names.ts";
 
 export interface Conclusion {
   readonly exitCode: number;
@@ -63,7 +64,7 @@ export interface Concluded {
 export function concludedRun(run: RunResult): Concluded {
   const isBroken = headlineOf(run).status === "broken";
   return {
-    name: `${run.scenario} ${run.variant}`,
+    name: runName(run),
     outcome: run.outcome,
     accepted: run.accepted,
     whatHappened: () => whatHappened(run),
@@ -78,12 +79,19 @@ export function concludeRuns({
   const concluded = runs.map(concludedRun);
   const isPass = rest.exitCode === EXIT_CODES.ok && runs.length > 1;
   const clean = isPass ? cleanText(runs) : undefined;
-  if (clean === undefined) return conclude(concluded, rest, "run");
+  if (clean === undefined) return withGuardOff(conclude(concluded, rest, "run"), runs);
   const overlapCount = runs.filter((run) => run.outcome === "matched" && hasOverlap(run)).length;
   const overlaps =
     overlapCount === 0 ? [] : [`Two holders overlapped in ${countText(overlapCount, "run")}, ${NO_BUG}.`];
   const sentences = [clean, countsText(concluded, "run"), ...remainsOr(overlaps, runs)];
-  return { exitCode: rest.exitCode, reason: sentences.join(" ") };
+  return withGuardOff({ exitCode: rest.exitCode, reason: sentences.join(" ") }, runs);
+}
+
+function withGuardOff({ exitCode, reason }: Conclusion, runs: readonly RunResult[]): Conclusion {
+  const offCount = runs.filter((run) => isGuardOff(run) && run.outcome !== "skipped").length;
+  if (offCount === 0) return { exitCode, reason };
+  const where = runs.length === 1 ? "" : ` in ${countText(offCount, "run")}`;
+  return { exitCode, reason: `${reason} The restart guard was off${where}.` };
 }
 
 /** What the table of a lock leaves open. A service, and a run without such rows, only says what happened. */
@@ -107,7 +115,7 @@ function cleanText(all: readonly RunResult[]): string | undefined {
   const strategy = soleStrategyOf(runs);
   const unread = runs.some(({ header }) => header?.opaqueKeys === true) ? UNREAD_TEXT : "";
   if (strategy !== undefined && (failOn !== undefined || isForeignLock(strategy)))
-    return noBugText(lockText(strategy), failOn) + unread;
+    return noBugText(testedLockText(strategy, runs), failOn) + unread;
   return failOn === undefined ? undefined : noBugText("these runs", failOn);
 }
 

@@ -15,6 +15,7 @@ import type {
   ThresholdName,
   ThresholdResult,
 } from "../verdict/run-result.ts";
+import { runName } from "../model/locks/lock-names.ts";
 
 interface Measure {
   readonly what: string;
@@ -60,9 +61,10 @@ export function thresholdSentence({ name, limitMs, worst }: ThresholdResult): st
 
 function worstOf(measure: Measure, runs: readonly RunResult[]): Measurement | null {
   const samples = new Map<string, number[]>();
-  for (const { header, events, scenario, variant } of runs) {
+  for (const run of runs) {
+    const { header, events } = run;
     if (header === undefined) continue;
-    const where = `${scenario} ${variant}`;
+    const where = runName(run);
     samples.set(where, [...(samples.get(where) ?? []), ...measure.samplesMs({ header, events })]);
   }
   return [...samples]

@@ -4,6 +4,7 @@ import { type Headline, headlineOf, resultOf } from "../verdict/headline.ts";
 import type { CheckerResult, RunOutcome, RunResult } from "../verdict/run-result.ts";
 import { outcomeWord } from "./exit-code.ts";
 import { workloadViewOf } from "./views.ts";
+import { variantText } from "../model/locks/lock-names.ts";
 
 /** Rows of checker name and verdict, leaving out the checkers that passed as expected. */
 export function notableVerdicts({ checkers, header }: RunResult): readonly (readonly [string, string])[] {
@@ -66,7 +67,7 @@ export function variantRow({ run, headline, matched, total }: VariantSummary): r
   const share = run.outcome === "skipped" ? "-" : `${matched} of ${total}`;
   return [
     run.scenario,
-    run.variant,
+    variantText(run),
     share,
     isAllowed ? `Allowed: ${lowerFirst(text)}` : headline.text,
     outcomeWord(run),

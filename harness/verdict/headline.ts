@@ -32,7 +32,7 @@ const CHECKERS = new Map<string, readonly [property: string, violation: string]>
   ["settling", ["every call returns in time", "A call or hold did not end on time"]],
   ["recovery", ["a client acquires soon after the faults end", "Recovery took too long"]],
   ["progress", ["an unobstructed client acquires", "An unobstructed client could not acquire"]],
-  ["redis:api", ["the coordinator keeps its documented guarantees", "The API contract was broken"]],
+  ["redis:api", ["our coordinator keeps its documented guarantees", "The API contract was broken"]],
   ["service:verify", ["the --verify command exits 0", "Your invariant was violated"]],
   ["vacuity", ["the run exercised what it was meant to test", "The run tested nothing"]],
 ]);

@@ -99,9 +99,10 @@ test.each([1280, 390])("at %i px, the list of findings shows the whole of each",
   expect(await overflowOf(page)).toBe(0);
 });
 
-test("the table opens a case, and the way back from its details leads to that case", async () => {
+test("the way back from the details of a case leads to that case", async () => {
   const page = await open("results");
-  await page.getByRole("link", { name: "1 holder" }).first().click();
+  await page.locator(".tour-steps a", { hasText: "Node restart" }).click();
+  await page.getByRole("switch").press("Space");
   await page.locator('[data-run="S14-guarded-1"] > a').click();
   await page.locator('.comparison [data-run="S14-plain-1"]').waitFor();
   await page.getByRole("link", { name: "Overview" }).click();
@@ -109,6 +110,24 @@ test("the table opens a case, and the way back from its details leads to that ca
   await expect.poll(() => page.locator(":focus").getAttribute("href")).toBe("#S14-guarded-1");
   expect(await page.getByRole("switch").isChecked()).toBe(true);
 });
+
+test.each(["results", "other-ttl"])(
+  "in %s, each lock's result links to the run that decides it",
+  async (folder) => {
+    const page = await open(folder);
+    const links = page.getByRole("row", { name: "3 Clock jump" }).getByRole("link");
+    expect(await links.evaluateAll((all) => all.map((link) => link.getAttribute("href")))).toEqual([
+      "#S07-guarded-jump-1",
+      "#S07-coordinator-1",
+      "#S07-fenced-1",
+    ]);
+    await links.nth(1).click();
+
+    expect(await page.locator('.comparison [data-run="S07-coordinator-1"]').innerText()).toContain(
+      "our coordinator",
+    );
+  },
+);
 
 test("with other settings, the cases are in the article's order, each failure beside its fix", async () => {
   const page = await open("other-ttl");

@@ -16,7 +16,7 @@ test("without servers, it simulates the cases and says how to get the servers", 
 
   expect(exitCode, out).toBe(0);
   expect(out).toMatch(/W1 wakes up.*rejects W1's token 1,.*cases, in simulation.*Is Redlock worth/s);
-  expect(out).toMatch(/Clock jump +2 holders, data damaged +Fencing tokens +2 holders, data safe/);
+  expect(out).toMatch(/Clock jump +2 holders, data damaged +1 holder +Fencing: data safe/);
   const hasBash = spawnSync("bash", ["--version"]).status === 0;
   expect(/only simulated.*\n(.*)/.exec(out)?.[1]).toContain(hasBash ? "REDIS_SERVER names" : "needs Bash");
   expect(out).not.toContain("five real");
@@ -46,7 +46,7 @@ test("a case that the real servers cannot run is simulated, and marked", { tags:
 
   expect(await (load("start/start") as typeof Start).start(() => undefined, context)).toBe(0);
   const { out } = context.printed;
-  expect(out).toMatch(/Clock jump\* +2 holders, data damaged +Fencing tokens +2 holders, data safe/);
+  expect(out).toMatch(/Clock jump\* +2 holders, data damaged +1 holder +Fencing: data safe/);
   expect(out.match(/\w\* /g)).toHaveLength(2);
   expect(out).toMatch(/Paused holder +data damaged/);
   expect(out).toMatch(/\* Simulated\. .*clock faults need Linux/);

@@ -73,7 +73,7 @@ test.each([
   },
 );
 
-test("for the lab's own algorithm, a headline and the table of cases replace the summary", {
+test("for our own locks, a headline and the table of cases replace the summary", {
   tags: "extended",
 }, async () => {
   const folder = mkdtempSync(join(cwd, "out-"));
@@ -101,5 +101,5 @@ test.each([
     (await inProcess("run S25 --strategy redlock".split(" "), { cwd: place })).out.replaceAll(/\s+/g, " ");
 
   expect(await printed(project)).toContain(`package redlock ${version} (to test it, use \`${remedy}`);
-  expect(await printed(cwd)).toMatch(/^(?!.*installed).*Tested The lab's own Redlock algorithm/);
+  expect(await printed(cwd)).toMatch(/^(?!.*installed).*Tested Textbook Redlock/);
 });

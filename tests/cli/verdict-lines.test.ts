@@ -35,7 +35,7 @@ test.each([
   ["run S25 --max-recovery-ms 0", 2, /^Inconclusive .*no measurement for --max-recovery-ms/],
   ["replay stored/S01-plain-1", 0, /^Passed .*The scenario is meant to show this harm: Stale write accepted/],
   ["merge stored", 0, /^Passed .*3 runs passed/],
-  ["explore --schedules 10 --threads 1", 0, /^Passed .*No bug found in the lab's own Redlock/],
+  ["explore --schedules 10 --threads 1", 0, /^Passed .*No bug found in textbook Redlock/],
   ["explore --allow clock-jump --threads 1", 1, /^Failed .*A jump of a server's clock expires a held key/],
   ["check stored/S01-fenced-1 --out page", 0, /^Passed .*rejected by token/],
   ["check app.log", 1, /^Failed .*Critical sections overlapped/],

@@ -11,7 +11,12 @@ test("npm start shows each case of the article and its fix on real servers, on o
 
   expect(exitCode, out).toBe(0);
   expect(out).toContain("on five real Redis masters");
-  expect(lines.filter((line) => / {2}(1 holder|(2 holders, )?data safe)$/.test(line))).toHaveLength(7);
+  const rows = lines.filter((line) => /^\d /.test(line)).map((line) => line.split(/ {2,}/).slice(1));
+  expect(rows.map(([textbook]) => textbook?.split(",")[0]).join()).toBe(
+    "data damaged,data damaged,2 holders,1 holder,2 holders,1 holder,1 holder",
+  );
+  expect(rows.slice(2).map(([, coordinator]) => coordinator)).toEqual(Array(5).fill("1 holder"));
+  expect(lines.filter((line) => / {2}(Fencing: data safe|No \w+: 2 holders)$/.test(line))).toHaveLength(7);
   expect(lines.length).toBeLessThanOrEqual(40);
   expect(lines.slice(-24).filter((line) => /^\d /.test(line))).toHaveLength(7);
   expect(lines.filter((line) => line.length > 80 && !line.includes("file:"))).toEqual([]);

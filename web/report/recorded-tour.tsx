@@ -7,6 +7,7 @@ import type { RunView } from "../../harness/report/html/run-view.ts";
 import { Caption, Command, Outcome } from "../shared/run.tsx";
 import { Arguments, CaseTabs, FixSwitch, Sources, Viewpoints } from "../shared/tour.tsx";
 import { RunEvidence, RunList, ShortSummary, Verdicts } from "./runs.tsx";
+import { Cell } from "./table.tsx";
 
 const PLACES = TOUR.flatMap((_, index) => [false, true].map((isFixed) => ({ step: index + 1, isFixed })));
 
@@ -25,7 +26,7 @@ export function TourOverview({ page, tour, place }: TourProps): VNode {
       <header class="tour-headline">
         <p class="eyebrow">Redlock lab · {page.title}</p>
         <h1>{tour.headline}</h1>
-        <small>For cases 6 and 7, we removed Redlock's time check.</small>
+        <small>For cases 6 and 7, we removed the time check of textbook Redlock.</small>
       </header>
       <Verdicts page={page} />
       <CaseTabs current={place.step} />
@@ -87,17 +88,18 @@ function Recording({ run }: { readonly run: RunView }): VNode {
   );
 }
 
-function Overview({ head, rows, notes, facts }: RecordedTour["overview"] & Pick<Page, "facts">): VNode {
-  const link = (text: string | undefined, place: TourPlace): VNode => (
-    <a href={tourFragment(place)} onClick={() => scrollTo(0, 0)}>
-      {text}
-    </a>
-  );
+function Overview({
+  head,
+  rows,
+  runIds,
+  notes,
+  facts,
+}: RecordedTour["overview"] & Pick<Page, "facts">): VNode {
   return (
     <section class="card tour-overview">
       <h2>The seven cases</h2>
       <p class="muted">
-        Is Redlock safe? <Sources /> These runs test the lab's own Redlock algorithm.
+        Is Redlock safe? <Sources /> Each result links to the run that decides it.
       </p>
       <table>
         <thead>
@@ -108,12 +110,14 @@ function Overview({ head, rows, notes, facts }: RecordedTour["overview"] & Pick<
           </tr>
         </thead>
         <tbody>
-          {rows.map(([name, bare, fix, fixed], index) => (
+          {rows.map(([name, ...cells], line) => (
             <tr>
               <th scope="row">{name}</th>
-              <td>{link(bare, { step: index + 1, isFixed: false })}</td>
-              <td>{fix}</td>
-              <td>{link(fixed, { step: index + 1, isFixed: true })}</td>
+              {cells.map((text, index) => (
+                <td>
+                  <Cell text={text} runId={runIds[line]?.[index + 1]} />
+                </td>
+              ))}
             </tr>
           ))}
         </tbody>

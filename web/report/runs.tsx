@@ -26,8 +26,7 @@ const FILTERS: Readonly<Record<string, (run: RunView) => boolean>> = {
 
 const isHarmed = ({ status }: RunView["headline"]): boolean => status === "broken" || status === "tolerated";
 
-const nameOf = ({ variant, repetition }: RunView): string =>
-  repetition > 1 ? `${variant} #${repetition}` : variant;
+const nameOf = ({ name, repetition }: RunView): string => (repetition > 1 ? `${name} #${repetition}` : name);
 
 /** The URL fragment of each run. Runs collected from several commands may share an id. */
 function fragmentsOf(runs: Runs): ReadonlyMap<RunView, string> {
@@ -308,7 +307,7 @@ function Comparison({ run, runs }: { readonly run: RunView; readonly runs: Runs 
           <select onChange={(event) => setOther(siblings[event.currentTarget.selectedIndex - 1])}>
             <option>no other variant</option>
             {siblings.map((own) => (
-              <option selected={own === other}>{own.variant}</option>
+              <option selected={own === other}>{own.name}</option>
             ))}
           </select>
         </label>

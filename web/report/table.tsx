@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import type { TableView } from "../../harness/report/html/page.ts";
 import { withCode } from "../shared/run.tsx";
 
-export function Table({ title, note, head, rows, footnotes }: TableView): VNode {
+export function Table({ title, note, head, rows, runIds, footnotes }: TableView): VNode {
   const isProse = rows.some((row) => row.some(({ length }) => length > 40));
   return (
     <section class="card">
@@ -19,11 +19,13 @@ export function Table({ title, note, head, rows, footnotes }: TableView): VNode 
             </tr>
           </thead>
           <tbody>
-            {rows.map(([name, ...cells]) => (
+            {rows.map(([name, ...cells], line) => (
               <tr>
                 <th scope="row">{name}</th>
                 {cells.map((text, index) => (
-                  <td data-label={head[index + 1]}>{withCode(text)}</td>
+                  <td data-label={head[index + 1]}>
+                    <Cell text={text} runId={runIds?.[line]?.[index + 1]} />
+                  </td>
                 ))}
               </tr>
             ))}
@@ -39,4 +41,8 @@ export function Table({ title, note, head, rows, footnotes }: TableView): VNode 
       )}
     </section>
   );
+}
+
+export function Cell({ text, runId }: { readonly text: string; readonly runId: string | undefined }): VNode {
+  return runId === undefined ? <>{withCode(text)}</> : <a href={`#${runId}`}>{text}</a>;
 }

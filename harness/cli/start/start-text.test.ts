@@ -14,7 +14,7 @@ const undecided = runResult({
 test("a run without a verdict is not shown as a fix that worked", () => {
   const text = comparisonLines([undecided], 80).join("\n");
 
-  expect(text).toMatch(/Paused holder +not run +Fencing tokens +no verdict/);
+  expect(text).toMatch(/Paused holder +not run +not run +Fencing: no verdict/);
   expect(text).toContain("The pause came too late.\n  redlock-lab run S01");
 });
 

@@ -57,7 +57,7 @@ export async function start(
   const backend: BackendName = problem === undefined ? "local" : "simulated";
   const place = backend === "local" ? "on five real Redis masters behind Toxiproxy" : "in simulation";
   print(strong(`Kleppmann's seven cases, ${place}`));
-  const article = await waitingFor("Running 14 tests (under a minute)", context, () =>
+  const article = await waitingFor("Running 23 tests (about a minute)", context, () =>
     run(["kleppmann", "--backend", backend], folder, context),
   );
   if (article.exitCode === EXIT_CODES.interrupted) return article.exitCode;
@@ -135,7 +135,10 @@ function shippedAnswer(strong: (text: string) => string): readonly string[] {
 function nextSteps(page: string): readonly string[] {
   return [
     ...(existsSync(page)
-      ? ["See each case's timeline, and switch on its fix:", `  ${plainText(pathToFileURL(page).href)}`]
+      ? [
+          "See the run behind each result, and switch on each fix:",
+          `  ${plainText(pathToFileURL(page).href)}`,
+        ]
       : []),
     "Change the faults and settings in your browser:",
     "  npx --no-install redlock-lab playground",

@@ -136,7 +136,7 @@ export function isForeignLock(name: string): boolean {
 
 export const COORDINATOR: Client = {
   name: "coordinator",
-  summary: "The Redlock class with sockets and Lua.",
+  summary: "Our coordinator: the library that we ship.",
 };
 
 /** Whether a client is simulated with its own sockets and timers, instead of as procedures. */

@@ -150,7 +150,7 @@ function replayFromFile(run: RunResult, files: ReadonlyMap<string, string>): Run
 }
 
 const GUARD_IS_OFF =
-  "The scenario turned off the coordinator's restart guard: the setting restartGuard is false unless a scenario sets it. To test the coordinator as it ships, add restartGuard: true to the scenario's settings.";
+  "The scenario turned off the restart guard: the setting restartGuard is false unless a scenario sets it. To test the lock with its guard, add restartGuard: true to the scenario's settings.";
 
 /** The causes in which a node has lost a key, which is what the guard is for. */
 const KEY_LOSSES = ["restarted-empty", "key-removed", "failover"];

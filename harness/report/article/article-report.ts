@@ -24,33 +24,36 @@ import {
 } from "./case-results.ts";
 import { fixResults } from "./fix-results.ts";
 import { lateTokenNote } from "./late-token.ts";
+import { COORDINATOR_NAME, runName, TEXTBOOK_NAME } from "../../model/locks/lock-names.ts";
+import { upperFirst } from "../../model/letter-case.ts";
 
 type Lines = readonly string[];
 type Runs = readonly RunResult[];
 
 interface Fix {
-  readonly name: string;
-  /** Its name beside a result, where there is less room. */
+  /** Its name beside a result. */
   readonly label: string;
+  /** The same for a run in which textbook Redlock gains or loses it. */
+  readonly change: string;
   readonly advice: string;
 }
 
 const FIXES: Readonly<Record<ArticleCase["remedy"], Fix>> = {
   fencing: {
-    name: "Fencing tokens",
     label: "Fencing",
+    change: "Fencing",
     advice:
       "Give each holder a rising number from your database, and make the database reject reads and writes that carry an older number.",
   },
   "restart-delay": {
-    name: "Delay restarts",
     label: "Restart delay",
+    change: "No guard",
     advice:
       "A Redis that crashed may have lost the key. Keep it down for the longest TTL, or run it with appendfsync always.",
   },
   "time-check": {
-    name: "Check the time",
     label: "Time check",
+    change: "No check",
     advice:
       "This lock can report success after its key has expired. Time each acquire, and skip the work if the acquire used up the TTL.",
   },
@@ -68,28 +71,40 @@ const WEAKNESSES: Readonly<Record<ArticleCase["weakness"], string>> = {
 export interface ComparisonTable {
   readonly head: Lines;
   readonly rows: readonly Lines[];
+  /** For each cell, the id of the run that decides it. */
+  readonly runIds: readonly (readonly (string | undefined)[])[];
   readonly notes: Lines;
 }
 
 /**
- * Our own algorithm, without and with each fix.
+ * Both locks as they are. The last column changes textbook Redlock: it adds the fix that the lock lacks, or removes the
+ * fix that the lock has.
  * @param backend a case that had to run elsewhere is marked, and its first note says why.
  */
 export function comparisonTable(runs: Runs, backend?: string): ComparisonTable {
   const moved = runs.filter((run) => backend !== undefined && run.backend !== backend);
-  const rows = fixResults(runs).map((one) => [
-    `${one.number} ${one.name}${moved.some(({ scenario }) => scenario === one.scenario) ? "*" : ""}`,
-    one.bare.text,
-    // These runs use our restart guard. Other locks have none, so their users must delay each restart.
-    one.remedy === "restart-delay" ? "Restart guard" : FIXES[one.remedy].name,
-    one.fixed.text,
+  const results = fixResults(runs).map((one) => ({
+    ...one,
+    changed: one.remedy === "fencing" ? one.fixed : one.bare,
+  }));
+  const rows = results.map(({ number, name, scenario, remedy, textbook, coordinator, changed }) => [
+    `${number} ${name}${moved.some((run) => run.scenario === scenario) ? "*" : ""}`,
+    textbook.text,
+    coordinator.text,
+    // Of "2 holders, data safe", there is room only for the part that the change decides.
+    `${FIXES[remedy].change}: ${changed.text.split(", ").at(remedy === "fencing" ? -1 : 0)}`,
   ]);
   const notes = [
     ...new Set(moved.map((run) => `* ${run.notes?.[0] ?? `Backend ${run.backend}.`}`)),
-    "With fix 4, a restarted server grants no lock at first. In cases 6 and 7, we removed " +
-      "the time check that the algorithm requires. Some libraries lack it.",
+    `The last column gives ${TEXTBOOK_NAME} fencing tokens, or removes its restart guard or its time check. ` +
+      "Some libraries lack both.",
   ];
-  return { head: ["Case", "Without the fix", "Fix", "With the fix"], rows, notes };
+  return {
+    head: ["Case", upperFirst(TEXTBOOK_NAME), upperFirst(COORDINATOR_NAME), "With a change"],
+    rows,
+    runIds: results.map((one) => [undefined, one.textbook.runId, one.coordinator.runId, one.changed.runId]),
+    notes,
+  };
 }
 
 export function comparisonLines(runs: Runs, width: number, backend?: string): Lines {
@@ -104,7 +119,7 @@ export function comparisonLines(runs: Runs, width: number, backend?: string): Li
 /** Why a run did not end as expected. */
 export function problemLines(run: RunResult, width: number): Lines {
   if (run.outcome === "matched") return [];
-  const lines = wrapLines(`${run.scenario} ${run.variant}: ${headlineOf(run).text}. ${run.reason}`, width);
+  const lines = wrapLines(`${runName(run)}: ${headlineOf(run).text}. ${run.reason}`, width);
   // The command is never wrapped, so that it can be pasted.
   return run.outcome === "skipped" ? lines : [...lines, `  ${plainText(run.replay)}`];
 }
@@ -120,7 +135,8 @@ export function lockTable(runs: Runs): ComparisonTable {
     why === undefined ? [] : `About ${casesText(cases)}: ${why}`,
   );
   const notes = [...advice, lateTokenNote(runs) ?? [], ...reasons, ...findingNotes(runs, results)].flat();
-  return { head: ["Case", "What happened", "Verdict", "With the fix"], rows, notes };
+  const runIds = results.map(({ runId }) => [undefined, runId]);
+  return { head: ["Case", "What happened", "Verdict", "With the fix"], rows, runIds, notes };
 }
 
 export function lockLines(runs: Runs, { width, palette }: Layout): Lines {
@@ -182,7 +198,7 @@ function findingNotes(runs: Runs, results: readonly CaseResult[]): Lines {
   ];
 }
 
-/** The summary goes by cases, as the table does. For our own algorithm it would only repeat the table. */
+/** The summary goes by cases, as the table does. For our own locks it would only repeat the table. */
 export function articleSummary(runs: Runs, article: "lock" | "fixes"): Summary {
   const { tested, warnings = [] } = runSummary(
     runs,
@@ -214,7 +230,9 @@ export function casesWithoutVerdict(
     const results = caseResults(runs);
     return results.every(({ standing }) => standing === "untested") ? results : results.filter(lacksVerdict);
   }
-  return fixResults(runs).filter(({ bare, fixed }) => lacksVerdict(bare) || lacksVerdict(fixed));
+  return fixResults(runs).filter(({ bare, fixed, textbook, coordinator }) =>
+    [bare, fixed, textbook, coordinator].some(lacksVerdict),
+  );
 }
 
 /** The reason for the conclusion line, if only cases without a verdict keep the command from passing. */

@@ -5,7 +5,7 @@
  * done better. The same run fails if the lock's release is slow. So this file asks what happened to the data and the
  * holders, and leaves every other finding to `otherFindings`.
  */
-import { type ArticleCase, KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
+import { type ArticleCase, COORDINATOR_VARIANTS, KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
 import { refusedJumpedVote } from "../../evidence/clock-defence.ts";
 import type { EventKind } from "../../model/history/event.ts";
 import { listText } from "../../model/list-text.ts";
@@ -15,11 +15,12 @@ import { traitsOf, worstFirst } from "../../verdict/causes/cause.ts";
 import { findingsOf, type RunFinding } from "../../verdict/findings.ts";
 import { hasTwoHolders } from "../../verdict/headline.ts";
 import { hasLabTokens } from "../../verdict/resource/lab-tokens.ts";
-import type { RunResult } from "../../verdict/run-result.ts";
+import { runFolder, type RunResult } from "../../verdict/run-result.ts";
 import { harmlessTokenViolation } from "../../verdict/violations.ts";
 import { bareReason } from "../../verdict/check-run.ts";
 import { sentenceOf } from "../summary/summary.ts";
 import { firstSentence } from "../text.ts";
+import { isOfCoordinator } from "../../model/locks/lock-names.ts";
 
 /**
  * Worst first.
@@ -35,6 +36,8 @@ export interface Seen {
   readonly text: string;
   /** A sentence, if the text alone does not explain the standing. */
   readonly why?: string;
+  /** The folder of the run that showed it, which is also its id on a page. */
+  readonly runId?: string;
   readonly hasHung?: true;
   readonly isLeftOut?: true;
   /** The history shows the safeguard that kept the rival out. */
@@ -70,11 +73,13 @@ export function casesText(cases: readonly { readonly number: number }[]): string
 }
 
 function resultIn(articleCase: ArticleCase, all: readonly RunResult[]): Seen {
-  const { scenario, failingVariant, mitigatedVariant, coordinatorVariant, remedy } = articleCase;
+  const { scenario, failingVariant, mitigatedVariant, remedy } = articleCase;
   const runs = all.filter((run) => run.scenario === scenario);
-  // The other variants switch off the guard that the coordinator has by default.
-  const guarded = coordinatorVariant === undefined ? NOT_RUN : seenIn(runs, articleCase, coordinatorVariant);
-  if (guarded !== NOT_RUN) return guarded;
+  if (runs.some(isOfCoordinator)) {
+    const fenced = seenIn(runs, articleCase, COORDINATOR_VARIANTS.fenced);
+    const isDecided = fenced.standing === "fenced" || fenced.standing === "defect";
+    return isDecided ? fenced : seenIn(runs, articleCase, COORDINATOR_VARIANTS.plain);
+  }
   const [bare, fixed] = [
     seenIn(runs, articleCase, failingVariant),
     seenIn(runs, articleCase, mitigatedVariant),
@@ -104,7 +109,7 @@ export function seenIn(runs: readonly RunResult[], articleCase: ArticleCase, var
   const [worst = NOT_RUN] = runs
     .filter((run) => run.scenario === articleCase.scenario && run.variant === variant)
     .map((run): Seen => {
-      const seen = harmIn(run, articleCase) ?? withoutHarm(run, articleCase);
+      const seen = { ...(harmIn(run, articleCase) ?? withoutHarm(run, articleCase)), runId: runFolder(run) };
       return hasLabTokens(run) ? { ...seen, isOfLabTokens: true } : seen;
     })
     .toSorted((left, right) => STANDINGS.indexOf(left.standing) - STANDINGS.indexOf(right.standing));

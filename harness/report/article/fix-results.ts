@@ -1,5 +1,5 @@
-/** How the lab's own algorithm did in Kleppmann's cases, without and with each fix. */
-import { type ArticleCase, KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
+/** How textbook Redlock did in Kleppmann's cases, without and with each fix, and how our coordinator did. */
+import { type ArticleCase, COORDINATOR_VARIANTS, KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { casesText, isSafe, type Seen, seenIn } from "./case-results.ts";
 
@@ -7,6 +7,9 @@ export interface FixResult extends ArticleCase {
   readonly number: number;
   readonly bare: Seen;
   readonly fixed: Seen;
+  /** Each lock as it is. */
+  readonly textbook: Seen;
+  readonly coordinator: Seen;
   readonly isReproduced: boolean;
   /** Whether the data was safe with the fix. */
   readonly isSaved: boolean;
@@ -15,9 +18,22 @@ export interface FixResult extends ArticleCase {
 export function fixResults(runs: readonly RunResult[]): readonly FixResult[] {
   return KLEPPMANN_CASES.map((one, index) => {
     const [bare, fixed] = [seenIn(runs, one, one.failingVariant), seenIn(runs, one, one.mitigatedVariant)];
-    const isSaved = isSafe(fixed);
-    return { ...one, number: index + 1, bare, fixed, isReproduced: bare.standing === "harmed", isSaved };
+    return {
+      ...one,
+      number: index + 1,
+      bare,
+      fixed,
+      textbook: seenIn(runs, one, one.textbookVariant),
+      coordinator: seenIn(runs, one, COORDINATOR_VARIANTS.plain),
+      isReproduced: bare.standing === "harmed",
+      isSaved: isSafe(fixed),
+    };
   });
+}
+
+/** The runs of `run kleppmann` without those that it adds for our coordinator's column. */
+export function withoutCoordinatorColumn(runs: readonly RunResult[]): readonly RunResult[] {
+  return coversCases(runs) ? runs.filter(({ variant }) => variant !== COORDINATOR_VARIANTS.plain) : runs;
 }
 
 /** Whether each case has both of its runs. `--variant` and `--shard` leave some out. */

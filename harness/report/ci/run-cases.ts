@@ -17,6 +17,7 @@ import { type Finding, failingCauses } from "../../verdict/findings.ts";
 import { plainText } from "../text.ts";
 import { thresholdSentence } from "../threshold.ts";
 import type { Annotation, Problem, TestCase } from "./test-case.ts";
+import { isGuardOff, runName, UNGUARDED_NAME } from "../../model/locks/lock-names.ts";
 
 /** Something that was judged like a run, such as a capture. */
 export interface Judged
@@ -24,6 +25,7 @@ export interface Judged
     RunResult,
     "scenario" | "title" | "variant" | "repetition" | "backend" | "outcome" | "reason" | "replay"
   > {
+  readonly plan?: RunResult["plan"];
   /** The evidence that failed it, by checker. */
   readonly violations: readonly {
     readonly checker: string;
@@ -54,7 +56,8 @@ export function runCases(
 function runCase(run: RunResult, folder: string | undefined): TestCase {
   const violations = run.outcome === "violated" || run.outcome === "late" ? unexpectedViolations(run) : [];
   const judged = judgedCase({ ...run, violations, causes: violations.length > 0 ? diagnosisLines(run) : [] });
-  const output = [run.reason, ...(run.notes ?? []), `replay: ${run.replay}`].map(plainText);
+  const lock = isGuardOff(run) ? [`This run tests ${UNGUARDED_NAME}.`] : [];
+  const output = [run.reason, ...lock, ...(run.notes ?? []), `replay: ${run.replay}`].map(plainText);
   if (run.events.length > 0 && folder !== undefined)
     output.push(`[[ATTACHMENT|${folder}/${RUN_FILES.history}]]`);
   return {
@@ -111,15 +114,9 @@ function problemOf({ outcome, reason, violations, causes }: Judged): Problem | u
   };
 }
 
-function annotationsOf({
-  scenario,
-  variant,
-  outcome,
-  reason,
-  replay,
-  violations,
-}: Judged): readonly Annotation[] {
-  const name = `${scenario} ${variant}`;
+function annotationsOf(judged: Judged): readonly Annotation[] {
+  const { outcome, reason, replay, violations } = judged;
+  const name = runName(judged);
   const undecided = WITHOUT_VERDICT[outcome];
   if (undecided !== undefined)
     return [{ ...undecided, group: outcome, lines: [`${name}: ${reason}`, replay] }];

@@ -9,6 +9,7 @@ import { unexpectedViolations } from "../../verdict/violations.ts";
 import type { LabReport, RunResult, ThresholdResult } from "../../verdict/run-result.ts";
 import { thresholdSentence } from "../threshold.ts";
 import { notableVerdicts, summariseVariants, VARIANT_HEADINGS, variantRow } from "../variants.ts";
+import { runName, variantText } from "../../model/locks/lock-names.ts";
 
 /** CI systems cut summaries at 1 MiB; the table has to survive. */
 const DETAILS_MAX = 200;
@@ -50,7 +51,7 @@ export function summaryBlocks(report: LabReport): readonly Block[] {
 
 function skippedDetail(runs: readonly RunResult[]): readonly Block[] {
   if (runs.length === 0) return [];
-  const rows = summariseVariants(runs).map(({ run }) => [run.scenario, run.variant, run.reason]);
+  const rows = summariseVariants(runs).map(({ run }) => [run.scenario, variantText(run), run.reason]);
   const table: Block = { kind: "table", head: ["scenario", "variant", "why it was skipped"], rows };
   return [
     { kind: "group", fold: { text: countText(runs.length, "skipped run"), isOpen: false }, blocks: [table] },
@@ -58,7 +59,7 @@ function skippedDetail(runs: readonly RunResult[]): readonly Block[] {
 }
 
 function detailOf(run: RunResult): Block {
-  const text = `${run.scenario} ${run.variant} #${run.repetition}: ${headlineOf(run).text} (${run.title})`;
+  const text = `${runName(run)} #${run.repetition}: ${headlineOf(run).text} (${run.title})`;
   const items = [
     ...notableVerdicts(run).map((words) => words.join(" ")),
     ...unexpectedViolations(run).map(({ checker, evidence }) => `${checker}: ${evidence[0].sentence}`),

@@ -2,7 +2,7 @@
 import { KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
 import { countText } from "../../model/number-text.ts";
 import { type Headline, isFailed } from "../../verdict/headline.ts";
-import { articleSummary } from "../article/article-report.ts";
+import { articleSummary, type ComparisonTable } from "../article/article-report.ts";
 import { concludeRuns, type Conclusion, conclusionLine } from "../conclusion.ts";
 import { EXIT_CODES, resultWord } from "../exit-code.ts";
 import type { LabReport, RunResult } from "../../verdict/run-result.ts";
@@ -13,12 +13,17 @@ import { type RecordedTour, recordedTourOf } from "./recorded-tour.ts";
 import { type RunView, runViewOf } from "./run-view.ts";
 import { EVENTS_MAX } from "./timeline-data.ts";
 import type { FaultRow } from "../summary/fault-table.ts";
+import { isGuardOff, lockName, UNGUARDED_NAME } from "../../model/locks/lock-names.ts";
+import { withoutCoordinatorColumn } from "../article/fix-results.ts";
+import { caseView } from "../article/saved-cases.ts";
 
 export interface TableView {
   readonly title: string;
   readonly note: string;
   readonly head: readonly string[];
   readonly rows: readonly (readonly string[])[];
+  /** For each cell, the id of the run that it links to. */
+  readonly runIds?: ComparisonTable["runIds"];
   /** A list below the table. */
   readonly footnotes?: readonly string[];
 }
@@ -84,6 +89,8 @@ export function runsPage(report: Partial<LabReport> & { readonly runs: readonly 
   const [lock, ...otherLocks] = new Set(runs.flatMap(({ plan }) => plan?.strategy ?? []));
   const skipped = runs.filter(({ outcome }) => outcome === "skipped").length;
   const tour = recordedTourOf(runs);
+  // A summary is about one lock.
+  const summarised = withoutCoordinatorColumn(runs);
   // The tour has its own headline. A green "Passed" above seven failures would read as "the lock is safe".
   const isConcluded = exitCode !== undefined && (tour === undefined || exitCode !== EXIT_CODES.ok);
   return {
@@ -96,16 +103,18 @@ export function runsPage(report: Partial<LabReport> & { readonly runs: readonly 
         text: `Limit ${own.outcome}: ${thresholdSentence(own)}`,
       })),
     ],
-    ...summaryView(tour === undefined ? runSummary(runs) : articleSummary(runs, "fixes")),
+    ...summaryView(tour === undefined ? runSummary(summarised) : articleSummary(runs, "fixes")),
     facts: [
       countText(runs.length, "run"),
       ...(skipped > 0 ? [`${skipped} skipped`] : []),
-      ...(lock === undefined || otherLocks.length > 0 ? [] : [`lock ${lock}`]),
+      ...(lock === undefined || otherLocks.length > 0
+        ? []
+        : [`lock: ${runs.every(isGuardOff) ? UNGUARDED_NAME : lockName(lock)}`]),
       ...new Set(runs.map(({ backend }) => `backend ${backend}`)),
       ...(startedAt === undefined ? [] : [`${startedAt.slice(0, 16).replace("T", " ")} UTC`]),
     ],
     commands: command === undefined ? [] : [command],
-    tables: [],
+    tables: tour === undefined && summarised.length < runs.length ? [caseView(runs, "fixes")] : [],
     runs: runViewsOf(runs),
   };
 }

@@ -2,7 +2,7 @@
 import { KLEPPMANN_CASES } from "../../../scenarios/kleppmann.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { type ComparisonTable, comparisonTable } from "../article/article-report.ts";
-import { coversCases, fixesHeadline, fixResults } from "../article/fix-results.ts";
+import { coversCases, fixesHeadline, fixResults, withoutCoordinatorColumn } from "../article/fix-results.ts";
 import { soleStrategyOf } from "../summary/run-summary.ts";
 
 export interface RecordedTour {
@@ -12,9 +12,10 @@ export interface RecordedTour {
   readonly cases: readonly { readonly isReproduced: boolean; readonly isSaved: boolean }[];
 }
 
-/** The tour's text describes the lab's own Redlock, with three votes of five and a TTL of 1 s. Other runs get no tour. */
+/** The tour's text describes textbook Redlock, with three votes of five and a TTL of 1 s. Other runs get no tour. */
 export function recordedTourOf(runs: readonly RunResult[]): RecordedTour | undefined {
-  if (!coversCases(runs) || !runs.every(fitsTour) || soleStrategyOf(runs) !== "redlock") return undefined;
+  const told = withoutCoordinatorColumn(runs);
+  if (!coversCases(told) || !runs.every(fitsTour) || soleStrategyOf(told) !== "redlock") return undefined;
   return {
     headline: fixesHeadline(runs),
     overview: comparisonTable(runs, runs.find(({ backend }) => backend !== "simulated")?.backend),

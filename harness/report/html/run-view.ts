@@ -10,6 +10,7 @@ import { type CheckerResult, runFolder, type RunResult } from "../../verdict/run
 import { verdictText } from "../variants.ts";
 import { savingRejection, type TimelineData, timelineOf } from "./timeline-data.ts";
 import { workloadViewOf } from "../views.ts";
+import { isGuardOff, lockName, UNGUARDED_NAME, variantText } from "../../model/locks/lock-names.ts";
 
 /** `tolerated`: harm was done, but the run passed. A red cross would read like a failure, and `contained` like no harm. */
 export type Status = Headline["status"] | "tolerated";
@@ -34,6 +35,8 @@ export interface RunView
   > {
   /** The name of the run's folder. */
   readonly id: string;
+  /** The variant, and the defence that was switched off, if any. */
+  readonly name: string;
   readonly isUnexpected: boolean;
   /** Such as `passed` or `failed`. A run that is meant to show a violation, and does, is `as expected`. */
   readonly label: string;
@@ -76,6 +79,7 @@ export function runViewOf(run: RunResult, { withTimeline = true } = {}): RunView
     digest,
     headline,
     id: runFolder(run),
+    name: variantText(run),
     backend: run.backend,
     isUnexpected: isFailed(run),
     label: isIntended ? "as expected" : outcomeWord(run),
@@ -106,8 +110,10 @@ function pageHeadline(run: RunResult): PageHeadline {
   return passedAs === undefined ? headline : { ...headline, status: "tolerated" };
 }
 
-function factsOf({ header, backend, seed, digest }: RunResult): readonly string[] {
-  const facts = [`backend ${backend}`];
+function factsOf(run: RunResult): readonly string[] {
+  const { header, backend, seed, digest, plan } = run;
+  const lock = isGuardOff(run) ? UNGUARDED_NAME : plan && lockName(plan.strategy);
+  const facts = [...(lock === undefined ? [] : [lock]), `backend ${backend}`];
   if (header !== undefined) facts.push(...workloadViewOf(header).settingsOf(header));
   if (seed !== "") facts.push(`seed ${seed}`);
   if (digest !== undefined) facts.push(`digest ${digest}`);

@@ -17,6 +17,7 @@ import { thresholdSentence } from "../threshold.ts";
 import { indexJson } from "./json.ts";
 import type { CommandResult } from "./publish.ts";
 import type { ResultsFolder } from "./results-folder.ts";
+import { DEFAULT_STRATEGY } from "../../model/plan/resolve-plan.ts";
 
 export function runsResult(
   report: LabReport,
@@ -36,10 +37,13 @@ export function runsResult(
       startedAt,
       summary: withNamesake(
         options.article === undefined ? runSummary(runs) : articleSummary(runs, options.article),
-        soleStrategyOf(runs),
+        options.article === "fixes" ? DEFAULT_STRATEGY : soleStrategyOf(runs),
       ),
       hint: reportHint(runs, options),
-      details: [...(hasCases ? caseBlocks(runs) : []), ...summaryBlocks(report)],
+      details: [
+        ...(options.article === undefined ? [] : caseBlocks(runs, options.article)),
+        ...summaryBlocks(report),
+      ],
       cases: runCases(report, folder.path),
     },
   };
@@ -51,7 +55,7 @@ export function casesPage(report: LabReport): Page {
   const page = runsPage(report);
   const [, ...limits] = page.verdicts;
   const verdicts = [conclusionHeadline({ exitCode, reason: reasonOf(report, "lock") }), ...limits];
-  return { ...page, ...summaryView(articleSummary(runs, "lock")), verdicts, cases: caseView(runs) };
+  return { ...page, ...summaryView(articleSummary(runs, "lock")), verdicts, cases: caseView(runs, "lock") };
 }
 
 function reasonOf(report: LabReport, article: ReportLayout["article"]): string {

@@ -13,7 +13,7 @@ import { SEVERITIES } from "../../model/severity.ts";
 import { type Page, type ReportedRun, runsPage } from "../html/page.ts";
 import { RUN_FILES } from "../../verdict/run-result.ts";
 import { SEVERITY } from "../variants.ts";
-import { hasCallerFixes } from "../article/saved-cases.ts";
+import { hasCasesOfOneLock } from "../article/saved-cases.ts";
 import { reading, readJson } from "./read-file.ts";
 import { casesPage } from "./runs-result.ts";
 import { RENEWALS } from "../../model/locks/renewal.ts";
@@ -140,7 +140,7 @@ export function readRunsPage(folder: string): Page {
   const json = readJson(file);
   if (!isIndex(json)) return runsPage({ runs: [withHistory(parseResult(RUN, json, file), folder)] });
   const report = readStoredIndex(folder, json);
-  return hasCallerFixes(report.runs) ? casesPage(report) : runsPage(report);
+  return hasCasesOfOneLock(report.runs) ? casesPage(report) : runsPage(report);
 }
 
 type StoredIndex = Omit<z.infer<typeof INDEX>, "runs"> & {

@@ -41,6 +41,7 @@ import { headlineText } from "../finding-text.ts";
 import { isOfLateHolder } from "../../verdict/causes/cause.ts";
 import { faultName } from "../../model/faults/fault-names.ts";
 import { workloadViewOf } from "../views.ts";
+import { isGuardOff, UNGUARDED_NAME } from "../../model/locks/lock-names.ts";
 
 type Runs = readonly RunResult[];
 type OutcomeRows = Pick<Summary, "faults" | "servers" | "survived" | "open">;
@@ -62,9 +63,9 @@ const isLog = (run: RunResult): boolean =>
 /** @param subject what was run, if the runs' own names do not say it best. */
 export function runSummary(all: Runs, subject?: string): Summary {
   const ran = all.filter(({ header, outcome }) => header !== undefined && outcome !== "skipped");
-  const judged = withoutMutants(ran);
+  const judged = withoutGuardOff(withoutMutants(ran));
   const exposure = judged.map(runExposure).reduce(addExposures, undefined);
-  const tested = testedTexts(ran, exposure, subject);
+  const tested = [...testedTexts(ran, exposure, subject), ...guardOffTexts(ran)];
   const skipped = skippedItems(all);
   const warnings = remarksOf("warning", all).map(remarkText);
   const hasPassed = ran.length > 0 && !all.some(isFailed);
@@ -87,6 +88,23 @@ function unusedTexts(runs: Runs): readonly string[] {
 /** A mutant is meant to break, and says nothing about the lock beside it. If only mutants ran, they stay. */
 function withoutMutants(runs: Runs): Runs {
   return runs.every(isMutant) ? runs : runs.filter((run) => !isMutant(run));
+}
+
+/** A run with the guard off says nothing about the coordinator as it ships. If only such runs exist, they stay. */
+function withoutGuardOff(runs: Runs): Runs {
+  return runs.every(isGuardOff) ? runs : runs.filter((run) => !isGuardOff(run));
+}
+
+function guardOffTexts(runs: Runs): readonly string[] {
+  const offCount = runs.filter(isGuardOff).length;
+  if (offCount === 0 || offCount === runs.length) return [];
+  return [`This summary leaves out the results of ${countText(offCount, "run")} with the restart guard off.`];
+}
+
+/** The lock with this strategy, as these runs had it. */
+export function testedLockText(strategy: string, runs: Runs): string {
+  const own = runs.filter(({ plan }) => plan?.strategy === strategy);
+  return own.length > 0 && own.every(isGuardOff) ? UNGUARDED_NAME : lockText(strategy);
 }
 
 function skippedItems(runs: Runs): readonly string[] {
@@ -154,7 +172,7 @@ function scenariosText(runs: Runs, exposure: Exposure | undefined, subject: stri
   const strategies = distinct(runs.flatMap(({ plan }) => plan?.strategy ?? []));
   const mutants = strategies.length > 1 ? strategies.filter((name) => name.startsWith("mutant:")) : [];
   const locks = [
-    ...strategies.filter((name) => !mutants.includes(name)).map(lockText),
+    ...strategies.filter((name) => !mutants.includes(name)).map((name) => testedLockText(name, runs)),
     ...(mutants.length === 0 ? [] : [countText(mutants.length, "deliberately broken lock")]),
   ];
   const shown =

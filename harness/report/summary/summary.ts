@@ -5,8 +5,7 @@
  * This file has the rows of prose, and the phrases that the commands share. `publish` shows them in every kind of report.
  */
 import { listText } from "../../model/list-text.ts";
-import { adapterClientOf, COORDINATOR, isForeignLock } from "../../model/locks/libraries.ts";
-import { DEFAULT_STRATEGY } from "../../model/plan/resolve-plan.ts";
+import { adapterClientOf, isForeignLock } from "../../model/locks/libraries.ts";
 import type { Severity } from "../../model/severity.ts";
 import { DEFAULT_SYSTEM } from "../../model/system-name.ts";
 import { timeText, durationText } from "../../model/time-text.ts";
@@ -15,6 +14,8 @@ import { type FaultTable, resultText } from "./fault-table.ts";
 import type { MeasuredNote } from "../../model/locks/measured-note.ts";
 import type { Renewal } from "../../model/locks/renewal.ts";
 import { upperFirst } from "../../model/letter-case.ts";
+import { COORDINATOR_NAME, lockName } from "../../model/locks/lock-names.ts";
+import { DEFAULT_STRATEGY } from "../../model/plan/resolve-plan.ts";
 
 export const FAULT_HEAD = ["Fault", "Result", "What to do"] as const;
 
@@ -97,10 +98,9 @@ export const SECOND_TERM = "a second term of one elector (explore, in simulation
 export const sentenceOf = (text: string): string =>
   `${text.replace(/^[a-z](?=[a-z]*(?:[ ,;:]|$))/, (letter) => letter.toUpperCase())}.`;
 
-/** A built-in lock is called ours, so that nobody takes it for a package of the same name. */
+/** A lock in a sentence. Nobody must take a built-in lock for a package of the same name. */
 export function lockText(strategy: string): string {
-  if (strategy === DEFAULT_STRATEGY) return "the lab's own Redlock algorithm";
-  if (strategy === COORDINATOR.name) return "the lab's coordinator";
+  if (lockName(strategy) !== strategy) return lockName(strategy);
   if (adapterClientOf(strategy) !== undefined) return "your adapter";
   return isForeignLock(strategy) ? strategy : `the lab's lock "${strategy}"`;
 }
@@ -147,6 +147,6 @@ export const UNRECORDED_FAULTS = "faults that the recording lacks (`redlock-lab 
 export function beyondSimulation(strategy: string | undefined): readonly string[] {
   return [
     "real servers (--backend local)",
-    ...(strategy === DEFAULT_STRATEGY ? ["our whole library (use `--strategy coordinator`)"] : []),
+    ...(strategy === DEFAULT_STRATEGY ? [`${COORDINATOR_NAME} (use \`--strategy coordinator\`)`] : []),
   ];
 }

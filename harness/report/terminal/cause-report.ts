@@ -13,6 +13,7 @@ import {
 } from "../finding-text.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { type Layout, truncate, wrapLines } from "../text.ts";
+import { runName } from "../../model/locks/lock-names.ts";
 
 interface Seen extends RunFinding {
   readonly run: RunResult;
@@ -79,8 +80,6 @@ const acceptedLines = (seen: Seen, { width }: Layout): readonly string[] => [
   `Replay: ${seen.run.replay}`,
 ];
 
-const nameOf = ({ scenario, variant }: RunResult): string => `${scenario} ${variant}`;
-
 const indented = (text: string, width: number): readonly string[] =>
   wrapLines(text, width - 2).map((line) => `  ${line}`);
 
@@ -89,7 +88,7 @@ function failureLines(group: readonly Seen[], layout: Layout): readonly string[]
   if (first === undefined) return [];
   const { run } = first;
   const scenarios = [...new Set(group.map((one) => one.run.scenario))].join(" ");
-  const where = group.length === 1 ? nameOf(run) : `${countText(group.length, "run")} of ${scenarios}`;
+  const where = group.length === 1 ? runName(run) : `${countText(group.length, "run")} of ${scenarios}`;
   // The schedule of a search is no scenario that a user could look up.
   const seen = run.scenario === "explore" ? [] : [truncate(`Seen in ${where}`, layout.width)];
   const repeat = [...seen, `Replay: ${run.replay}`];
@@ -106,10 +105,10 @@ export function withoutRepeatedErrors(runs: readonly RunResult[]): readonly RunR
 function undecidedLines(runs: readonly RunResult[], { width, palette }: Layout): readonly string[] {
   if (runs.length === 0) return [];
   const shown = withoutRepeatedErrors(runs).slice(0, UNDECIDED_SHOWN_MAX);
-  const others = runs.filter((run) => !shown.includes(run)).map(nameOf);
+  const others = runs.filter((run) => !shown.includes(run)).map(runName);
   return [
     palette.bad(`No verdict, ${countText(runs.length, "run")}:`),
-    ...shown.flatMap((run) => indented(`${nameOf(run)}: ${run.reason}`, width)),
+    ...shown.flatMap((run) => indented(`${runName(run)}: ${run.reason}`, width)),
     ...(others.length === 0 ? [] : indented(`Also ${others.join(", ")}.`, width)),
   ];
 }

@@ -22,6 +22,7 @@ import { textTable } from "../table.ts";
 import { type Paint, type Palette, paragraphs, plainText, truncate, wrapLines } from "../text.ts";
 import { type TimelineOptions, timelineText } from "../timeline/timeline.ts";
 import { workloadViewOf } from "../views.ts";
+import { runName, variantText } from "../../model/locks/lock-names.ts";
 
 export interface ReportLayout extends Required<TimelineOptions> {
   /** Describe every variant and every failed run. Overrides `quiet`. */
@@ -49,10 +50,7 @@ export function terminalReport(runs: readonly RunResult[], layout: ReportLayout)
   if (article === undefined || (quiet && !verbose)) return runsReport(runs, layout);
   const table = article === "lock" ? lockLines(runs, layout) : comparisonLines(runs, width);
   if (verbose) return paragraphs([[runsReport(runs, layout)], table]);
-  const hint =
-    article === "lock"
-      ? lockLegend(table)
-      : "This is the lab's own Redlock. To test your own lock, add --strategy or --exec. ";
+  const hint = article === "lock" ? lockLegend(table) : "To test your own lock, add --strategy or --exec. ";
   return [...table, ...wrapLines(`${hint}For timelines, add --verbose.`, width).map(palette.faint)].join(
     "\n",
   );
@@ -154,9 +152,7 @@ function groupedReport(runs: readonly RunResult[], layout: ReportLayout): string
     passed.flatMap((variant) => {
       const { run, headline } = variant;
       const reason = run.outcome === "skipped" ? ` ${run.reason}` : "";
-      return wrapLines(`${run.scenario} ${run.variant}: ${headline.text}.${reason}`, width).map(
-        paintOf(variant, palette),
-      );
+      return wrapLines(`${runName(run)}: ${headline.text}.${reason}`, width).map(paintOf(variant, palette));
     }),
     ...causeReport(runs, layout),
     noteLines(runs, layout),
@@ -216,7 +212,7 @@ function headingLines(run: RunResult, { palette, width }: ReportLayout): Lines {
   const headline = headlineOf(run);
   return [
     ...wrapLines(
-      `${run.scenario} ${run.variant}${isDemonstration(run) ? ", as expected" : ""}: ${headline.text}`,
+      `${runName(run)}${isDemonstration(run) ? ", as expected" : ""}: ${headline.text}`,
       width,
     ).map(paintOf({ run, headline }, palette)),
     ...wrapLines(`${run.plan === undefined ? "" : "Scenario: "}${run.title}. ${run.summary}`, width),
@@ -323,7 +319,7 @@ function firstOfEachScenario(variants: Variants): Variants {
 function safeVariantsText(variants: Variants): string {
   const names = variants
     .filter(({ headline: { status } }) => status === "held" || status === "contained")
-    .map(({ run }) => run.variant);
+    .map(({ run }) => variantText(run));
   if (names.length === 0) return "(none in this run)";
   const candidates = names.map((_, at) => shortenedList(names, at + 1));
   return candidates.findLast(({ length }) => length <= SAFE_COLUMN_WIDTH) ?? shortenedList(names, 1);

@@ -191,7 +191,7 @@ export interface LabOptions
    * in which they keep each lease to its end. The lab never changes a `workMs` or `lingerMs` that you set.
    */
   readonly workload?: Workload | undefined;
-  /** The lock under test. Default: `redlock`, the lab's own algorithm. `coordinator` is the library that you would deploy. */
+  /** The lock under test. Default: `redlock`, which is textbook Redlock. `coordinator` is the library that you would deploy. */
   readonly strategy?: string | undefined;
   /** The backend. Default: `simulated`, which needs only Node.js and uses virtual time. */
   readonly backend?: BackendName | Backend | undefined;

@@ -6,7 +6,7 @@ import type { Strategy } from "./strategy.ts";
 
 export const REDLOCK: Strategy = {
   name: "redlock",
-  summary: "Our core algorithm, simulated without Lua.",
+  summary: "Textbook Redlock: its restart guard has only the quarantine.",
 };
 
 /** The coordinator in a plan with `asProcedures`. */

@@ -28,6 +28,7 @@ import {
 } from "./explore-report.ts";
 import { remainsTexts } from "../../../report/summary/remains.ts";
 import { searchSummary, THOROUGH_SCHEDULES, unmetAllowancesText, coverageTable } from "./search-summary.ts";
+import { lockName } from "../../../model/locks/lock-names.ts";
 
 /** Unless `isVerbose`, a pass has only its summary, and a failure shows its findings alone. */
 export function exploreText(report: ExploreReport, isVerbose: boolean): string {
@@ -105,7 +106,7 @@ function searchedText({ tally, question, durationMs }: ExploreReport): string {
   const lifted = allow.length === 0 ? "within its assumptions" : `with ${allow.join(", ")} allowed`;
   const where = backend === undefined ? "" : ` on ${backend}`;
   const vacuous = tally.vacuousCount === 0 ? "" : `; ${tally.vacuousCount} had no contention`;
-  return `${countText(tally.scheduleCount, "schedule")} of ${strategy} ${lifted}${where}, seed ${seed}: ${rateText(perSecond)} per second${vacuous}.`;
+  return `${countText(tally.scheduleCount, "schedule")} of ${lockName(strategy)} ${lifted}${where}, seed ${seed}: ${rateText(perSecond)} per second${vacuous}.`;
 }
 
 const wrap = (text: string): readonly string[] => wrapLines(text, WIDTH_DEFAULT);
@@ -275,7 +276,10 @@ export function exhaustiveText(
   const seconds = (durationMs / 1000).toFixed(1);
   return [
     ...(found === null ? [] : [...foundLines(found, { subject: "A schedule", isVerbose }), ""]),
-    ...wrapLines(`Exhaustive search of ${strategy} ${lifted}, two workers (${seconds} s):`, WIDTH_DEFAULT),
+    ...wrapLines(
+      `Exhaustive search of ${lockName(strategy)} ${lifted}, two workers (${seconds} s):`,
+      WIDTH_DEFAULT,
+    ),
     ...textTable(
       bounds.map((bound) => ["-", boundLine(bound)]),
       { width: WIDTH_DEFAULT },

@@ -24,6 +24,7 @@ import {
 import { exhaustiveReason, exploreReason } from "./explore-text.ts";
 import { searchSummary, coverageTable } from "./search-summary.ts";
 import type { Consequences } from "../../../verdict/consequences.ts";
+import { lockName } from "../../../model/locks/lock-names.ts";
 
 type Coverage = Pick<Page, "title" | "facts" | "tables">;
 
@@ -129,7 +130,7 @@ function assumptions({ allow }: Pick<ExhaustiveReport, "allow">): string {
 function randomCoverage(report: ExploreReport): Coverage {
   const { question, shards, tally } = report;
   return {
-    title: `Random search of ${question.strategy}`,
+    title: `Random search of ${lockName(question.strategy)}`,
     facts: [
       countText(tally.scheduleCount, "schedule"),
       assumptions(question),
@@ -149,7 +150,7 @@ function randomCoverage(report: ExploreReport): Coverage {
 
 function exhaustiveCoverage(report: ExhaustiveReport): Coverage {
   return {
-    title: `Exhaustive search of ${report.strategy}`,
+    title: `Exhaustive search of ${lockName(report.strategy)}`,
     facts: ["2 workers", assumptions(report)],
     tables: [
       {
