@@ -1,9 +1,11 @@
-import { Command } from "ioredis";
+import { Command, type Redis } from "ioredis";
 import { expect, test } from "vitest";
 import { answerAsTextbook } from "./textbook-answers.ts";
 
 function ask(name: string, ...args: string[]): unknown {
-  const client = { sendCommand: (_command: Command): unknown => Promise.resolve("from the server") };
+  const client: Pick<Redis, "sendCommand"> = {
+    sendCommand: (): unknown => Promise.resolve("from the server"),
+  };
   answerAsTextbook(client);
   return client.sendCommand(new Command(name, args, { replyEncoding: "utf8" }));
 }
