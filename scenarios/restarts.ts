@@ -302,8 +302,8 @@ function wallClockTimeline(settings: LabSettings): Timeline {
 }
 
 /** W3 locks something else, and so starts the quarantine of the restarted node. The jump ends it, and then W2 asks. */
-function quarantineJumpTimeline(settings: LabSettings): Timeline {
-  const base = shortDelayTimeline(settings, { ...earlyJump(settings), jumpsInQuarantine: true });
+function quarantineJumpTimeline(settings: LabSettings, changes: Partial<ShortDelay> = {}): Timeline {
+  const base = shortDelayTimeline(settings, { ...earlyJump(settings), jumpsInQuarantine: true, ...changes });
   const [restarted = "A"] = splitQuorums(settings).forgetful.toReversed();
   const startWhen = after(nodeEvent(restarted, "node-up"), RECONNECTED_MS);
   const witness = planWorker("W3", settings, { resource: "other", startWhen, workMs: 0 });
@@ -313,6 +313,13 @@ function quarantineJumpTimeline(settings: LabSettings): Timeline {
       : planned,
   );
   return { ...base, workers: [...base.workers, witness], faults };
+}
+
+/** On a busy machine, a real restart and W3's turn can take a whole TTL. So W1's lease lasts two. */
+function realQuarantineJumpTimeline(settings: LabSettings): Timeline {
+  const leaseMs = 2 * settings.ttlMs;
+  const holder = { ttlMs: leaseMs, workMs: Math.round(leaseMs * 0.8) };
+  return quarantineJumpTimeline(settings, { holder, clockStepMs: 2 * leaseMs });
 }
 
 function longerTtlTimeline(settings: LabSettings): Timeline {
@@ -393,6 +400,7 @@ const delayTooShort = defineScenario({
       summary:
         "A later jump ends the quarantine: textbook Redlock has two holders. Our coordinator notices that jump.",
       story: quarantineJumpTimeline,
+      realStory: realQuarantineJumpTimeline,
     },
     {
       ...GUARDED,

@@ -9,6 +9,6 @@ import { spawnNode } from "./redlock-lab.fixture.ts";
 export async function startedOutput(env: Readonly<Record<string, string>> = {}) {
   const cwd = mkdtempSync(join(tmpdir(), "redlock-lab-start-"));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  const { ended, text } = spawnNode([packageFile("scripts/start.js")], { cwd, env, limitMs: 110_000 });
+  const { ended, text } = spawnNode([packageFile("scripts/start.js")], { cwd, env, limitMs: 180_000 });
   return { exitCode: await ended, out: text() };
 }
