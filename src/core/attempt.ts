@@ -52,34 +52,19 @@ export function* attempt(
     // 3. Require a quorum, and time left after any fencing tokens have been issued.
     const issued = last.decision === "won" ? yield* issueTokensFor(request, last.deadlineMs) : undefined;
     const grantedAtMs = issued?.kind === "drawn" ? yield* now() : Infinity;
-    if (
-      issued?.kind === "drawn" &&
-      grantedAtMs < last.deadlineMs &&
-      !round.isVetoed &&
-      !last.round.isVetoed
-    ) {
+    const isVetoed = round.isVetoed || last.round.isVetoed;
+    if (issued?.kind === "drawn" && grantedAtMs < last.deadlineMs && !isVetoed) {
       // 4. The lock is valid for its TTL, less elapsed time and drift.
-      const lease = new Lease({
-        resource,
-        others,
-        value,
-        deadlineMs: last.deadlineMs,
-        ttlMs,
-        round,
-        grantedAtMs,
-      });
+      const terms = { resource, others, value, ttlMs, round, grantedAtMs, deadlineMs: last.deadlineMs };
+      const lease = new Lease(terms);
       round.lease = lease;
       last.round.lease = lease;
       return { kind: "granted", lease, round, fencingTokens: issued.tokens, attemptCount };
     }
 
     // 5. Otherwise unlock all nodes, including those that did not answer.
-    const isCut = untilMs === deadlineMs;
-    const failure = failureOf(
-      last.round,
-      { request, attemptCount, decision: last.decision, issued, isCut },
-      rules,
-    );
+    const ending = { request, attemptCount, decision: last.decision, issued, isCut: untilMs === deadlineMs };
+    const failure = failureOf(last.round, ending, rules);
     yield detach(undo(ended, rules));
     return failure;
   } catch (interruption) {

@@ -32,7 +32,8 @@ const atMost = (limit: number): unknown => expect.toSatisfy((count: number) => c
 
 test("an idle client sends only its heartbeat between two readings of the clock", async () => {
   const server = await startServer();
-  await using _client = await openOn(server);
+  const client = await openOn(server);
+  onTestFinished(() => client.close());
 
   expect(await commandsDuring(server, () => delay(WATCHED_MS))).toEqual({ ping: atMost(4) });
 });

@@ -1,4 +1,5 @@
 /** The playground's controls: their values, when they apply, and the plan that they produce. */
+import { COORDINATOR_NAME, TEXTBOOK_NAME } from "../../model/locks/lock-names.ts";
 import { flushesNode, replacesServer } from "../../model/faults/fault-catalogue.ts";
 import { CHECKER_NAMES } from "../../model/checker-name.ts";
 import { UsageError } from "../../model/errors.ts";
@@ -26,8 +27,8 @@ export interface Values extends Readonly<Record<NumberControl, number>> {
 }
 
 export const LOCK_NAMES: Readonly<Record<Lock, string>> = {
-  redlock: "textbook Redlock",
-  coordinator: "our coordinator",
+  redlock: TEXTBOOK_NAME,
+  coordinator: COORDINATOR_NAME,
 };
 
 export const RANGES: Readonly<Record<NumberControl, readonly [min: number, max: number]>> = {

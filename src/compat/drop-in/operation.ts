@@ -358,7 +358,7 @@ function guardStateOf(links: readonly ClientLink[], { guard, conflicts }: Rules)
   const [first] = links;
   if (first === undefined) return fresh;
   const states = guardStates.get(first) ?? new Map<string, GuardState>();
-  const key = links.map(({ id }) => id).join() + guard?.membership;
+  const key = links.map(({ id }) => id).join() + (guard?.membership ?? "");
   const state = states.get(key) ?? fresh;
   guardStates.set(first, states.set(key, state));
   return state;

@@ -95,8 +95,10 @@ export class ServerReader implements ServerPort {
       const wallMs = Date.now();
       const answeredAtMs = systemClock.machineMs();
       const serverMs = timeMsFrom(answer);
-      if (serverMs === undefined) return void this.#line.warnOfRisk(TIME_DENIED);
-      return { serverMs, askedAtMs, answeredAtMs, askedWallMs, answeredWallMs: wallMs - answeredAtMs };
+      if (serverMs !== undefined)
+        return { serverMs, askedAtMs, answeredAtMs, askedWallMs, answeredWallMs: wallMs - answeredAtMs };
+      this.#line.warnOfRisk(TIME_DENIED);
+      return undefined;
     });
   }
 

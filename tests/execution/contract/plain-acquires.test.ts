@@ -5,7 +5,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { runIdOf, SimulatedNode } from "../../../harness/execution/simulation/redis/simulated-node.ts";
-import { Future, start } from "../../../src/core/future.ts";
+import { Future } from "../../../src/core/future.ts";
 import type { Voter } from "../../../src/core/guard/ballot.ts";
 import { serverOf, TestNode } from "../../../src/core/guard/gate.fixture.ts";
 import type { AcquireCommand, NodeReply } from "../../../src/ports/command.ts";
@@ -102,7 +102,7 @@ class Environment {
         this.#node.answer(isPlain ? { ...command, guard: undefined } : command),
       );
     });
-    start(this.#client.gate.judge(ballot, answered));
+    this.#client.gate.judge(ballot, answered);
   }
 
   /** Runs when it is delivered. */

@@ -24,7 +24,7 @@ function inUse(persistence: Persistence = "none") {
   /** After a refused guard, writes the new one as a client would, and asks again. */
   const vote = (kind: "acquire" | "extend", resource: string) => {
     const reply = node.execute({ kind, ...command(resource) });
-    if (!("guard" in reply) || reply.guard === undefined) return reply;
+    if (!("guard" in reply)) return reply;
     const found = reply.guard;
     node.ask(({ keys, runId }) => {
       const guard = recordText({ runId, terms: GUARD, durability: "volatile" });
