@@ -11,6 +11,7 @@ import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import type { WorkerPlan } from "../../../model/workload/worker-plan.ts";
 import { after, at, granted, planWorker } from "../../../model/plan/builders.ts";
 import { fittedToLock, type LockFacts } from "./scale-schedule.ts";
+import { COORDINATOR } from "../../../model/locks/libraries.ts";
 import { withPromises } from "../../../model/locks/lock-promises.ts";
 
 export interface ContestOutline {
@@ -46,7 +47,8 @@ export function contestPlan(outline: ContestOutline, lock: ContestedLock): RunPl
     ttlMs: CONTEST_TTL_MS,
     nodeTimeoutMs: NODE_TIMEOUT_MS,
     persistence: "none",
-    restartGuard: false,
+    // The results fill the table of faults, which is about the coordinator as it ships.
+    restartGuard: lock.strategy === COORDINATOR.name,
     ...outline.settings,
   };
   const rival = planWorker("W2", settings, { startWhen: at(CONTEST_TTL_MS / 4), waitMs: 2 * CONTEST_TTL_MS });

@@ -127,7 +127,6 @@ export function faultTrials(lock: ContestedLock & Pick<GeneratorOptions, "allow"
     name: `${name}-under-guard`,
     holderWorkMs: FULL_WORK_MS,
     faults: during(AFTER_GRANT, faults),
-    settings: { restartGuard: true },
   }));
 
   const outlines: readonly ContestOutline[] = [
