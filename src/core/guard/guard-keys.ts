@@ -71,13 +71,14 @@ export class GuardKeys {
   #allowsVote({ server, terms, voters }: Ballot, keys: Keys): boolean {
     if (keys === undefined) this.#deniedOn = server;
     const known = this.clear({ server, terms, purpose: "lock" }) === PLAIN ? this.#verified : undefined;
-    const verified = known ?? (terms && { server, terms, guards: acceptedGuards(terms, server) });
     const [guard, quarantine] = keys ?? [];
-    const isValid =
-      quarantine === null && typeof guard === "string" && verified?.guards.includes(guard) === true;
+    this.#verified = undefined;
+    if (quarantine !== null || typeof guard !== "string") return false;
+    const verified = known ?? (terms && { server, terms, guards: acceptedGuards(terms, server) });
+    const isValid = verified?.guards.includes(guard) === true;
     // A server that denies scripts must not get plain acquires: the client then keeps the guard by itself.
     const hasRun = known !== undefined || voters.some(({ reply }) => reply !== undefined);
-    this.#verified = isValid && hasRun ? verified : undefined;
+    if (isValid && hasRun) this.#verified = verified;
     return isValid;
   }
 }
