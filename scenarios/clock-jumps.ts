@@ -53,7 +53,7 @@ const clockJump = defineScenario({
     FOUR_VOTES,
     {
       ...CLOCK_GUARDED,
-      summary: "Textbook Redlock ignores the jump: two holders. Our coordinator waits out C's gain.",
+      summary: "Our coordinator sees the jump, and delays C's vote. Textbook Redlock does not.",
     },
     OVERLAP_FENCED,
   ],

@@ -214,8 +214,8 @@ export const EVICTION_REMEDY = `An eviction may remove a lock, so the server gra
 
 /** What a clock's gain costs, and how to avoid it. */
 export const CLOCK_REMEDY =
-  "A clock that jumps forward or runs fast expires locks early, so for one maximum TTL each acquire waits as long as the clock has gained. " +
-  "Synchronise the clocks of all nodes and clients, and correct them slowly: maxslewrate 500 in chrony.conf";
+  "A clock that jumps forward or runs fast expires locks early. For one maximum TTL, that node's votes therefore count later, by as much as it has gained. " +
+  "Setting the clock back does not end this. To prevent it, synchronise all clocks, and correct them only slowly: maxslewrate 500 in chrony.conf, and no makestep after boot";
 
 const QUARANTINED =
   "too few nodes can vote, because nodes that are new or may have lost keys are quarantined";
@@ -271,6 +271,8 @@ export function waitingMessage(call: string, votes: readonly Vote[], waitLeftMs:
     if (haveAllAnswered) return `${limit}: the nodes answer with errors${said}`;
     return `${limit}: too few nodes answer${said}. Check that Redis runs at these addresses. In tests, use createMemoryNodes()`;
   }
+  if (votes.some(hasGained))
+    return `${limit}: too few nodes can vote yet, because of their clocks${said}${choices}`;
   return (
     `${limit}: ${QUARANTINED} for another ${seconds(leftMs)}${said}${choices}. In tests, use createMemoryNodes(), ` +
     'restartGuard: "off", or restartGuard: { firstUse: "trust" } on an empty server'

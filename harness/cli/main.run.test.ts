@@ -51,7 +51,7 @@ test("a run of the coordinator with its guard off says so, and fills no row abou
   expect(out).toMatch(/^S07 guarded-jump: Mutual exclusion held/m);
   expect(out).not.toMatch(/ {2}two holders {2}/);
   expect(flowing).toMatch(/Safe .*clock jump.*Tested Our coordinator, .*leaves out the results of 1 run/);
-  expect(last).toContain("The restart guard was off in 1 run.");
+  expect(last).toContain("The restart guard, which also watches the clocks, was off in 1 run.");
   expect(stored("summary.md")).toContain("| S07 | plain (guard off) |");
   expect(stored("junit.xml").match(/our coordinator without its restart guard/g)).toHaveLength(1);
   expect(runsPage(readStoredIndex(folder)).runs.map(({ name }) => name)).toEqual([

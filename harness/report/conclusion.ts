@@ -91,7 +91,7 @@ function withGuardOff({ exitCode, reason }: Conclusion, runs: readonly RunResult
   const offCount = runs.filter((run) => isGuardOff(run) && run.outcome !== "skipped").length;
   if (offCount === 0) return { exitCode, reason };
   const where = runs.length === 1 ? "" : ` in ${countText(offCount, "run")}`;
-  return { exitCode, reason: `${reason} The restart guard was off${where}.` };
+  return { exitCode, reason: `${reason} The restart guard, which also watches the clocks, was off${where}.` };
 }
 
 /** What the table of a lock leaves open. A service, and a run without such rows, only says what happened. */

@@ -14,6 +14,8 @@ import { type ClockReading, type Gain, GRAIN_MS } from "./guard/server-clock.ts"
 import type { ServerPort } from "./guard/server-port.ts";
 
 const RECORD = /^(\d+) (\d+) (\d+)$/;
+/** Each denial goes into the server's ACL log. */
+const DENIED_PAUSE_MS = 2000;
 
 /** What this client knows by itself. */
 interface Witness {
@@ -24,8 +26,8 @@ interface Witness {
 
 /** The record of one node, as one client knows it. */
 export class GainRecord {
-  /** Each denial goes into the server's ACL log, so the read is not tried again on that connection. */
-  isDenied = false;
+  /** When the latest read got an error. */
+  deniedAtMs = -Infinity;
   readonly #port: ServerPort;
   #known: Pick<Gain, "byMs" | "endsAtMs"> | undefined;
 
@@ -35,7 +37,8 @@ export class GainRecord {
 
   /** Call just before the clock is read. */
   ask(): Future<string | null | undefined> | undefined {
-    return this.isDenied ? undefined : this.#port.readGainRecord();
+    const isPaused = this.deniedAtMs > -Infinity && this.#port.nowMs() < this.deniedAtMs + DENIED_PAUSE_MS;
+    return isPaused ? undefined : this.#port.readGainRecord();
   }
 
   gainAt(nowMs: number): Gain | undefined {
@@ -47,13 +50,13 @@ export class GainRecord {
   /** Takes the answer to `ask`, and replaces the record if this client knows of a longer wait. */
   note(text: string | null | undefined, reading: ClockReading, { gain, windowMs }: Witness): void {
     const { serverMs, askedAtMs, answeredAtMs } = reading;
-    this.isDenied = text === undefined;
+    this.deniedAtMs = text === undefined ? this.#port.nowMs() : -Infinity;
     const [, byMs = 0, writtenAtMs = Infinity, forMs = 0] = text
       ? (RECORD.exec(text)?.map(Number) ?? [])
       : [];
     const leftMs = Math.min(forMs, windowMs) - (serverMs - writtenAtMs);
     this.#known = writtenAtMs <= serverMs ? { byMs, endsAtMs: answeredAtMs + leftMs } : undefined;
-    if (gain === undefined || this.isDenied) return;
+    if (gain === undefined || text === undefined) return;
     // The server may have answered at once, so the gain includes the round trip. A very slow one would overstate it.
     const roundTripMs = answeredAtMs - askedAtMs;
     const isCovered = gain.countsAtMs <= (this.gainAt(answeredAtMs)?.countsAtMs ?? -Infinity) + GRAIN_MS;

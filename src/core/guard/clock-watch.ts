@@ -37,7 +37,7 @@ export class ClockWatch {
 
   /** Call after each handshake. A new client compares its nodes' clocks, so it reads each before its first command. */
   noteHandshake(terms: GuardTerms): void {
-    this.#record.isDenied = false;
+    this.#record.deniedAtMs = -Infinity;
     start(this.#read(terms, false));
   }
 

@@ -28,6 +28,7 @@ const READ_GUARD = [withText({ name: "MGET", args: [GUARD_KEY, QUARANTINE_KEY] }
 const READ_GAIN = [withText({ name: "GET", args: [CLOCK_KEY] })];
 const TIME_DENIED =
   "denies TIME, so a jump of its clock goes unnoticed, and two clients can then hold a lock. Grant this user +time";
+const GAIN_DENIED = `denies the key ${CLOCK_KEY}, so a new client can miss a jump of its clock, and two clients can then hold a lock. Grant this user ~redlock:*, after your keyPrefix if you have one`;
 /** Redis 6 takes only one section in each call. */
 const SECTIONS = ["stats", "memory"];
 const DIRECT = {
@@ -103,9 +104,11 @@ export class ServerReader implements ServerPort {
   }
 
   readGainRecord(): Future<string | null | undefined> {
-    return askBehind(this.#line, { commands: READ_GAIN }, ([text]) =>
-      typeof text === "string" || text === null ? text : undefined,
-    );
+    return askBehind(this.#line, { commands: READ_GAIN }, ([text]) => {
+      if (typeof text === "string" || text === null) return text;
+      this.#line.warnOfRisk(GAIN_DENIED);
+      return undefined;
+    });
   }
 
   /** After a failure, the next reading finds no record, and tries again. */

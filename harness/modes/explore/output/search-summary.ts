@@ -294,5 +294,7 @@ function exhaustiveSummary({ strategy, bounds }: ExhaustiveReport): Summary {
 }
 
 function guardCountClause({ question: { guardSchedules = 0 }, tally }: ExploreReport): string {
-  return guardSchedules === 0 ? "" : ` and ${guardSchedules * tally.scheduleCount} more of its guard`;
+  return guardSchedules === 0
+    ? ""
+    : ` and ${guardSchedules * tally.scheduleCount} that test its restart guard`;
 }
