@@ -6,8 +6,8 @@
  *
  *     <gain> <the server's time when it was written> <for how long it matters>
  *
- * All three are whole milliseconds. A record from the server's future is ignored, because its clock has been set back by an
- * unknown time. A witness that is still running then writes it again.
+ * All three are whole milliseconds. A record from the server's future shows that the clock has been set back, by an unknown
+ * time. Its reader dates it anew, so it matters for one more maximum TTL at most.
  */
 import type { Future } from "./future.ts";
 import { type ClockReading, type Gain, GRAIN_MS } from "./guard/server-clock.ts";
@@ -51,20 +51,20 @@ export class GainRecord {
   note(text: string | null | undefined, reading: ClockReading, { gain, windowMs }: Witness): void {
     const { serverMs, askedAtMs, answeredAtMs } = reading;
     this.deniedAtMs = text === undefined ? this.#port.nowMs() : -Infinity;
-    const [, byMs = 0, writtenAtMs = Infinity, forMs = 0] = text
-      ? (RECORD.exec(text)?.map(Number) ?? [])
-      : [];
-    const leftMs = Math.min(forMs, windowMs) - (serverMs - writtenAtMs);
-    this.#known = writtenAtMs <= serverMs ? { byMs, endsAtMs: answeredAtMs + leftMs } : undefined;
+    const [, byMs = 0, writtenAtMs = 0, forMs = 0] = RECORD.exec(text ?? "")?.map(Number) ?? [];
+    const leftMs = Math.min(forMs, windowMs) - Math.max(0, serverMs - writtenAtMs);
+    this.#known = leftMs > 0 ? { byMs, endsAtMs: answeredAtMs + leftMs } : undefined;
+    if (leftMs > 0 && writtenAtMs > serverMs) this.#write(byMs, serverMs, leftMs);
     if (gain === undefined || text === undefined) return;
     // The server may have answered at once, so the gain includes the round trip. A very slow one would overstate it.
     const roundTripMs = answeredAtMs - askedAtMs;
     const isCovered = gain.countsAtMs <= (this.gainAt(answeredAtMs)?.countsAtMs ?? -Infinity) + GRAIN_MS;
     if (isCovered || roundTripMs > gain.byMs) return;
-    const lastsMs = Math.ceil(gain.endsAtMs - askedAtMs);
-    this.#port.recordGain(
-      [Math.ceil(gain.byMs + roundTripMs), Math.floor(serverMs), lastsMs].join(" "),
-      lastsMs,
-    );
+    this.#write(gain.byMs + roundTripMs, serverMs, gain.endsAtMs - askedAtMs);
+  }
+
+  #write(byMs: number, serverMs: number, forMs: number): void {
+    const text = [Math.ceil(byMs), Math.floor(serverMs), Math.ceil(forMs)].join(" ");
+    this.#port.recordGain(text, Math.ceil(forMs));
   }
 }

@@ -14,6 +14,8 @@ import { quorumTimeoutMs } from "./timeouts.ts";
 /** An acquire waits for this share of its TTL, even without `waitMs`. */
 export const PATIENCE_SHARE = 1 / 2;
 const KEEP_AFTER_SHARE = 1 / 3;
+/** A retry is not worth its pause and its round if it saves less than this. */
+const RETRY_MS = 200;
 
 /** The round that decides an attempt, and the deadline that it gives. */
 export interface Decided {
@@ -32,7 +34,8 @@ export function* awaitLateVotes(
   const { nodeNames, quorum, driftFactor } = rules;
   const countsAtMs = acquired.lateVotesCountAtMs(quorum - acquired.grantedCount);
   const latestMs = Math.max(giveUpAtMs, acquired.startedAtMs + PATIENCE_SHARE * ttlMs);
-  if (countsAtMs > latestMs || acquired.isVetoed) return undefined;
+  if (countsAtMs > latestMs || acquired.isVetoed || mayWinSooner(acquired, countsAtMs, rules))
+    return undefined;
 
   const extension: ExtendCommand = { kind: "extend", resource, others, value, ttlMs, hasOneTtl: true, guard };
   let nowMs = acquired.startedAtMs;
@@ -49,5 +52,17 @@ export function* awaitLateVotes(
   const unproven = acquired.nodesWhere((_, reply) => reply?.kind !== "granted");
   yield askForVotes(round, { command: extension, untilMs, unproven }, rules);
   const decide = (): Tally => tally({ yes: round.grantedCount, silent: round.silentCount, quorum });
-  return { round, decision: yield* awaitVotes(round, { rules, untilMs, deadlineMs }, decide), deadlineMs };
+  const decision = yield* awaitVotes(round, { rules, untilMs, deadlineMs }, decide);
+  // An old server cannot extend a key without scripts. The first round's votes count by now, for what is left of their TTL.
+  const firstDeadlineMs = deadlineOf({ startedAtMs: acquired.startedAtMs, ttlMs, driftFactor });
+  const hasOnlyErrors = decision === "lost" && round.answerCount === round.grantedCount && !round.isVetoed;
+  if (hasOnlyErrors && nowMs < firstDeadlineMs)
+    return { round: acquired, decision: "won", deadlineMs: firstDeadlineMs };
+  return { round, decision, deadlineMs };
+}
+
+/** After a split vote, a rival's keys are soon gone. A retry then needs fewer late votes, and blocks nobody meanwhile. */
+function mayWinSooner(acquired: Round, countsAtMs: number, { quorum }: Rules): boolean {
+  const lateCount = quorum - acquired.grantedCount - acquired.refusedCount("held");
+  return countsAtMs > Math.max(acquired.startedAtMs, acquired.lateVotesCountAtMs(lateCount)) + RETRY_MS;
 }

@@ -16,13 +16,15 @@ const SLACK_MS = 250;
 
 interface Trial {
   readonly faults: readonly Fault[];
+  /** These come at the start. */
+  readonly before?: readonly Fault[];
   readonly nodeCount?: number;
   readonly holder?: Partial<WorkerPlan>;
   readonly asker?: Partial<WorkerPlan>;
 }
 
 /** W1 holds and renews one lock. Just after the faults, W2 asks for another, which is free. */
-function run({ faults, nodeCount = 1, holder, asker }: Trial) {
+function run({ faults, before = [], nodeCount = 1, holder, asker }: Trial) {
   const worker = { ...WORKER_DEFAULTS, ttlMs: TTL_MS };
   const history = simulate({
     version: 1,
@@ -50,7 +52,11 @@ function run({ faults, nodeCount = 1, holder, asker }: Trial) {
         ...asker,
       },
     ],
-    faults: faults.map((fault, index) => ({ id: `f${String(index)}`, when: at(FAULT_AT_MS), fault })),
+    faults: [...before, ...faults].map((fault, index) => ({
+      id: `f${String(index)}`,
+      when: at(index < before.length ? 0 : FAULT_AT_MS),
+      fault,
+    })),
     staging: [],
     demands: { contention: false, events: [] },
     limitMs: 10 * TTL_MS,
@@ -157,4 +163,30 @@ test("one witness of a jump protects a new client on a single master", () => {
   const holder = { renews: false, workMs: TTL_MS - 500 };
 
   expect(run({ faults: [jump(60_000)], holder, asker }).waitedMs).toBeUndefined();
+});
+
+test("a client does not take the correction of its own slow host for a freeze", () => {
+  const host = (byMs: number): Fault[] => [
+    jump(byMs, "B"),
+    { kind: "jump-worker-clock", worker: "W2", byMs },
+  ];
+  const before: Fault[] = [
+    ...host(-25_000),
+    { kind: "cut-link", workers: ["W1"], nodes: ["C"], how: "refuse" },
+  ];
+  const holder = { renews: false, workMs: TTL_MS - 500 };
+  const asker = { resource: "orders", waitMs: 0 };
+
+  expect(run({ before, faults: host(25_000), nodeCount: 3, holder, asker }).waitedMs).toBeUndefined();
+});
+
+test("an acquire does not wait for a clock if it needs only a rival's key to go", () => {
+  const before: Fault[] = [{ kind: "cut-link", workers: ["W1"], nodes: ["C"], how: "refuse" }];
+  // W1 keeps its key only on A, and releases it 200 ms after W2 has asked.
+  const faults: Fault[] = [{ kind: "delete-key", node: "B", resource: "orders" }, jump(2500, "C")];
+  const holder = { renews: false, workMs: 300 };
+
+  expect(run({ before, faults, nodeCount: 3, holder, asker: { resource: "orders" } }).waitedMs).toBeLessThan(
+    600,
+  );
 });

@@ -2,6 +2,7 @@
 import type { GuardTerms } from "../../ports/command.ts";
 import { type Future, start, type Steps } from "../future.ts";
 import { GainRecord } from "../gain-record.ts";
+import { hostJumpOf } from "../host-jump.ts";
 import { leadOf } from "./clock-lead.ts";
 import type { Loss } from "./loss.ts";
 import { ServerClock } from "./server-clock.ts";
@@ -57,12 +58,13 @@ export class ClockWatch {
     const { latest, watchedFromMs } = this.own;
     if (typeof latest !== "object") return undefined;
     const readAtMs = latest.answeredAtMs;
-    const lead = leadOf(this.own, { clocks: this.all, terms, nowMs: readAtMs });
+    const comparison = { clocks: this.all, terms, nowMs: readAtMs };
+    const leads = [leadOf(this.own, comparison), hostJumpOf(this.own, comparison)];
     let gain = this.own.gainAt(readAtMs, terms);
-    for (const other of [this.#record.gainAt(readAtMs), lead])
+    for (const other of [this.#record.gainAt(readAtMs), ...leads])
       if (other !== undefined && other.countsAtMs > (gain?.countsAtMs ?? -Infinity)) gain = other;
-    this.expectsOthers =
-      gain === lead && lead?.isProvisional === true && readAtMs < watchedFromMs + CONNECTING_MS;
+    const isProvisional = leads.some((lead) => lead === gain && lead?.isProvisional === true);
+    this.expectsOthers = isProvisional && readAtMs < watchedFromMs + CONNECTING_MS;
     if (gain === undefined) return undefined;
     this.#hasGained = true;
     // The wait counts from now, because a test may have replaced the port's clock. A reading has the real time.

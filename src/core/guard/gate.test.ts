@@ -247,7 +247,7 @@ test.each([
   ["a record near its end", "600 91100 9000", { leftMs: 100 }],
   ["a record that lasts longer than any lock", "999999 100000 999999", { leftMs: MAX_TTL_MS }],
   ["a record that has ended", "600 91000 9000", GRANTED],
-  ["a record from before the clock was set back", "600 100001 9000", GRANTED],
+  ["a record from before the clock was set back", "600 100001 9000", { leftMs: 600 }],
   ["an unreadable record", "600", GRANTED],
   ["no record", null, GRANTED],
   ["a denied record", undefined, GRANTED],

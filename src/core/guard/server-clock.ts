@@ -70,6 +70,10 @@ export class ServerClock {
   watchedFromMs = Infinity;
   /** The latest time that the server has shown since `watchedFromMs`. */
   serverMs = -Infinity;
+  /** The latest gain that the client has taken for its own freeze, and the reading that it has overtaken. */
+  excused: { readonly atMs: number; readonly overtaken: Baseline } | undefined;
+  /** The lowest `wallMs` of all readings. */
+  lowestWallMs = Infinity;
   readonly #marginMs: number;
   /** Only a reading that is lower than all later ones can be the first to be overtaken. The lowest comes first. */
   readonly #baselines: Baseline[] = [];
@@ -106,6 +110,7 @@ export class ServerClock {
     };
     this.#addBaseline(baseline, driftFactor);
     this.latest = baseline;
+    this.lowestWallMs = Math.min(this.lowestWallMs, baseline.wallMs);
   }
 
   /** The gain that the readings of the last maximum TTL prove, if any. */
@@ -139,6 +144,8 @@ export class ServerClock {
       const wallGainMs = answeredWallMs - first.wallMs;
       const frozenMs = wallGainMs > GRAIN_MS ? wallGainMs : 0;
       if (frozenMs > 0) this.#startAnew(answeredAtMs);
+      if (frozenMs > 0 && this.excused?.atMs !== answeredAtMs)
+        this.excused = { atMs: answeredAtMs, overtaken: first };
       if (excessMs > frozenMs * (1 + driftFactor)) this.#addOvertaken(first.leastMs + frozenMs, answeredAtMs);
     }
   }
