@@ -30,10 +30,11 @@ function openClient(cluster: Cluster, worker: string): Redlock {
 async function openClients() {
   const cluster = await useCluster({ nodes: NODES.length, instances: 2 });
   const client = openClient(cluster, "W1");
-  const ready = client.ready();
+  // A longer wait would sleep to the end of the quarantine, which the test deletes.
+  await expect(client.ready({ waitMs: 0 })).rejects.toThrow("quarantined");
   await expectOnAll(cluster, "redlock:guard", 1);
   await askAll(cluster, "DEL", "redlock:quarantine");
-  await ready;
+  await client.ready();
   const rival = openClient(cluster, "W2");
   for (const one of [client, rival]) await expectAllVotes(one, LONG_MS);
   return { cluster, client, rival };
