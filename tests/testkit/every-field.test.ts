@@ -15,7 +15,11 @@ test("each field changes a run of the procedures, unless the lab refuses it", {
   tags: "extended",
 }, async () => {
   const backend = await createBackend("simulated", {});
-  expect(await ignoredRows({ backend, strategy: "redlock" })).toEqual([]);
+  // Textbook Redlock reads no clock and no count of evictions. The coordinator shows these fields.
+  expect(await ignoredRows({ backend, strategy: "redlock" })).toEqual([
+    "configure-node.node",
+    "configure-node.to",
+  ]);
 });
 
 test.each([1, 2, 3])(

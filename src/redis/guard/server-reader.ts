@@ -106,7 +106,8 @@ export class ServerReader implements ServerPort {
   readGainRecord(): Future<string | null | undefined> {
     return askBehind(this.#line, { commands: READ_GAIN }, ([text]) => {
       if (typeof text === "string" || text === null) return text;
-      this.#line.warnOfRisk(GAIN_DENIED);
+      // One warning is enough for a user who may read none of the guard's keys.
+      this.#line.warnOfRisk(GAIN_DENIED, "keys");
       return undefined;
     });
   }

@@ -74,6 +74,7 @@ describe("generateSchedule", () => {
       "evict-key",
       "delete-key",
       "back-up-node",
+      "configure-node",
       "hold-sentinels",
       "redirect-address",
       "rewind-counter",
