@@ -180,7 +180,8 @@ test("an old record does not count if the statistics were reset, even if the cou
 
 test("a user whose ACL lacks the record's key locks, waits by itself after an eviction, and is told", async () => {
   const server = await startEvicting();
-  const keys = ["~orders", "~invoices", "~redlock:guard", "~redlock:quarantine", "~redlock:ready"];
+  const ofGuard = ["guard", "quarantine", "ready", "clock"].map((key) => `~redlock:${key}`);
+  const keys = ["~orders", "~invoices", ...ofGuard];
   await server.ask("ACL", "SETUSER", "app", "on", ">secret", "+@all", ...keys);
   const nodes = createNodes([server.url], { username: "app", password: "secret" });
   const client = openClient(nodes, { maxTtlMs: SHORT_MS, ...TRUST });

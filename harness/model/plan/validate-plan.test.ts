@@ -49,6 +49,7 @@ const EVERY_FAULT: { readonly [Kind in FaultKind]: Extract<Fault, { kind: Kind }
   "delete-key": { kind: "delete-key", node: "A", resource: "orders" },
   "exchange-node": { kind: "exchange-node", node: "A" },
   "back-up-node": { kind: "back-up-node", node: "A" },
+  "configure-node": { kind: "configure-node", node: "A", to: "evict" },
   "fail-back": { kind: "fail-back", node: "A" },
   "fail-over": { kind: "fail-over", node: "A", replica: 2 },
   "hold-replication": { kind: "hold-replication", node: "A", replica: 1 },
