@@ -49,6 +49,8 @@ function failureCodeOf(round: Round, { decision, issued }: FailedAttempt, rules:
   return round.nodeCount - round.neverCount < rules.quorum ? "misuse" : "unavailable";
 }
 
-function hasLateQuorum({ grantedCount, lateCount }: Round, { quorum }: Rules): boolean {
-  return grantedCount < quorum && grantedCount + lateCount >= quorum;
+/** Whether only a clock is in the way. If the nodes that a rival holds would do as well, the failure is contention. */
+function hasLateQuorum(round: Round, { quorum }: Rules): boolean {
+  const { grantedCount, lateCount } = round;
+  return grantedCount + lateCount >= quorum && grantedCount + round.refusedCount("held") < quorum;
 }
