@@ -21,7 +21,7 @@ export function coordinatorVariantsOf(scenario: Scenario, strategy: string | und
         ...variant,
         // If `--strategy` names a variant's own strategy, the run fails on the violations that the variant expects.
         ...(strategy === undefined && { strategy: COORDINATOR.name }),
-        settings: { ...variant.settings, restartGuard: true },
+        settings: { ...variant.settings, restartGuard: true, tokenSource: "quorum" },
         expect: isLeaseLimit ? variant.expect : {},
         ...changes,
       }));
@@ -31,7 +31,8 @@ export function coordinatorVariantsOf(scenario: Scenario, strategy: string | und
   });
   const fenced = from(articleCase.mitigatedVariant, {
     name: COORDINATOR_VARIANTS.fenced,
-    summary: "Our coordinator has fencing tokens, so the resource rejects the stale write.",
+    summary:
+      "Our coordinator draws fencing tokens from its own nodes, so the resource rejects the stale write.",
   });
   return isLeaseLimit ? [...plain, ...fenced] : plain;
 }

@@ -1,6 +1,7 @@
 /** What fencing tokens prevent, and the ways to get them wrong. */
 import type { PlannedFault } from "../harness/model/faults/fault.ts";
 import type { EventPattern, Trigger } from "../harness/model/faults/trigger.ts";
+import { COORDINATOR } from "../harness/model/locks/libraries.ts";
 import {
   after,
   applied,
@@ -178,7 +179,7 @@ function failedTokenRequests({ nodeCount }: LabSettings): readonly PlannedFault[
 /**
  * The maximum of per-node counters is not monotonic, even without data loss. After two requests that reach
  * only A, a holder on A, B and C gets 3 and the next one, on C, D and E, gets 2. Writing the maximum back to
- * a quorum fixes that, as long as no node loses data.
+ * a quorum fixes that, as long as no node loses data. src/core/fencing/quorum-token.ts withstands both.
  */
 const countersOnTheNodes = defineScenario({
   id: "S39",
@@ -205,6 +206,14 @@ const countersOnTheNodes = defineScenario({
       summary: "With one external counter, the older token is rejected.",
       settings: { tokenSource: "counter" },
       expect: OVERLAP,
+    },
+    {
+      name: "forgetful-quorum",
+      summary:
+        "With the tokens of our coordinator, C answers only after its quarantine, and then goes on from the clocks.",
+      strategy: COORDINATOR.name,
+      settings: { tokenSource: "quorum", restartGuard: true },
+      expect: {},
     },
     {
       name: "uneven",

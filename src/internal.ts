@@ -27,6 +27,7 @@ export {
   recordFromText,
   recordText,
   termsText,
+  TOKENS_KEY,
 } from "./core/guard/guard-record.ts";
 export { Lease } from "./core/lease.ts";
 export { acquireQueued, releaseQueued } from "./core/queue/queueing.ts";

@@ -1,4 +1,5 @@
 /** Nodes without servers, for tests of code that uses locks. */
+import { nodeCountOf } from "./core/guard/guard-record.ts";
 import { misuse } from "./errors.ts";
 import {
   type AcquireCommand,
@@ -43,6 +44,8 @@ export interface Key {
 class MemoryNode implements LockNode {
   readonly name: string;
   readonly #keys = new Map<string, Key>();
+  /** The counter of fencing tokens. */
+  #count = 0;
 
   constructor(name: string) {
     this.name = name;
@@ -72,7 +75,17 @@ class MemoryNode implements LockNode {
   #run(command: SentCommand): NodeReply {
     const isLockCommand =
       command.kind === "acquire" || command.kind === "extend" || command.kind === "delete";
-    return isLockCommand ? applyCommand(this.#keys, command, systemClock.nowMs()) : GRANTED;
+    if (!isLockCommand) return GRANTED;
+    const reply = applyCommand(this.#keys, command, systemClock.nowMs());
+    return command.kind === "delete" ? reply : this.#withCount(command, reply);
+  }
+
+  #withCount({ draw, guard }: AcquireCommand | ExtendCommand, reply: NodeReply): NodeReply {
+    if (draw === undefined || guard === undefined) return reply;
+    this.#count = Math.max(this.#count, draw.floor) + (draw.takesCount ? nodeCountOf(guard.membership) : 0);
+    const nowMs = Date.now();
+    const counted = { count: this.#count, clock: { serverMs: nowMs, clientMs: nowMs } };
+    return reply.kind === "granted" ? { kind: "granted", counted } : reply;
   }
 }
 

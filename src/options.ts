@@ -265,8 +265,8 @@ function raiseFrom(
 export interface AcquireOptions {
   /** Time during which retries may start, in milliseconds; default 0, for one attempt. */
   readonly waitMs?: number;
-  /** The source of fencing tokens. Without it the lock has no token. */
-  readonly fencing?: TokenSource;
+  /** `true` for a fencing token from the lock's own nodes, or another source of tokens. Without it the lock has no token. */
+  readonly fencing?: true | TokenSource;
   /** Aborts the wait, and undoes an attempt in progress. */
   readonly signal?: AbortSignal;
   /** Names the holder in `inspect` and in `contended` errors, such as host and job; 1 to 200 characters. */
@@ -311,14 +311,16 @@ export function assertAcquireOptions(options: AcquireOptions): void {
   assertSignal(options.signal);
   assertLabel(options.label);
   const fencing: unknown = options.fencing;
-  if (fencing === undefined) return;
+  if (fencing === undefined || fencing === true) return;
   if (
     typeof fencing !== "object" ||
     fencing === null ||
     !("next" in fencing) ||
     typeof fencing.next !== "function"
   ) {
-    throw misuse("fencing must be a token source: an object with next(resource) that resolves to a bigint");
+    throw misuse(
+      "fencing must be true, or a token source: an object with next(resource) that resolves to a bigint",
+    );
   }
 }
 

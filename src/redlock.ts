@@ -73,6 +73,9 @@ import { HoldingBodies, type LockBody, useLock } from "./using.ts";
 /** Time that `ready` allows for connecting, on top of one quarantine. */
 const READY_MARGIN_MS = 10_000;
 
+const TOKENS_NEED_GUARD =
+  'fencing: true needs the restart guard, because a node that has lost its counter must not answer. Remove restartGuard: "off", or pass another token source';
+
 type Call = Pick<AcquireRequest, "ttlMs" | "skipsPause"> & { readonly options: AcquireOptions };
 
 /**
@@ -531,6 +534,7 @@ export class Redlock implements AsyncDisposable {
   #assertAcquirable(target: Target, ttlMs: number, options: AcquireOptions): void {
     assertTtl(ttlMs, this.#rules);
     assertAcquireOptions(options);
+    if (options.fencing === true && this.#rules.guard === undefined) throw misuse(TOKENS_NEED_GUARD);
     this.#throwIfClosed();
     const { signal } = options;
     if (signal?.aborted === true) throw abortedError(target, signal.reason);

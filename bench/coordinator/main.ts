@@ -9,6 +9,7 @@ import { type BenchPlan, planFrom } from "./arguments.ts";
 import type { Part } from "./part.ts";
 import { measureContention } from "./parts/contention.ts";
 import { measureFaults } from "./parts/faults.ts";
+import { measureFencing } from "./parts/fencing.ts";
 import { measureHeadline } from "./parts/headline.ts";
 import { measureIdle } from "./parts/idle.ts";
 import { measureImport } from "./parts/import-time.ts";
@@ -31,6 +32,7 @@ const PARTS: ReadonlyMap<string, Part> = new Map([
   ["headline: using at 64 on one master", measureUsingLoadOnOne],
   ["headline: acquire on five masters", measureHeadline],
   ["headline: acquire on one master", measureWithReplica],
+  ["fencing", measureFencing],
   ["idle", measureIdle],
   ["load", measureLoad],
   ["open-loop", measureOpenLoop],

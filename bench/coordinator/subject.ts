@@ -27,8 +27,8 @@ export type Retry = false | { readonly delayMs: number; readonly jitterMs: numbe
 
 /** What nobody can beat who uses ioredis that way. */
 export type FloorName = "raw" | "raw-corked" | "raw-batched";
-/** The default configuration, and the restart guard off. */
-export type OurName = "ours" | "ours-unguarded";
+/** The default configuration, the restart guard off, `fencing: true`, and tokens from `createRedisCounter`. */
+export type OurName = "ours" | "ours-unguarded" | "ours-fenced" | "ours-counter";
 export const PEER_NAMES = [
   "redlock-4",
   "redlock-5",

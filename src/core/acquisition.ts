@@ -11,7 +11,8 @@ export interface AcquireRequest extends Target {
   readonly waitMs: number;
   /** Skips the pause of turn-taking, for a caller that expects an answer at once. */
   readonly skipsPause?: boolean | undefined;
-  readonly tokenSource?: TokenSource | undefined;
+  /** `true` for the lock's own nodes. */
+  readonly tokenSource?: TokenSource | true | undefined;
   /** Stored with the random value. */
   readonly label?: string | undefined;
   /** Notified when the resource is released. Polling continues, unless it sees the holder. */

@@ -3,7 +3,7 @@ import { isCrossSlot } from "../ports/command.ts";
 import type { AcquireRequest, Failure } from "./acquisition.ts";
 import type { Round } from "./round.ts";
 import type { Rules, Tally } from "./rules.ts";
-import type { IssuedTokens } from "./tokens.ts";
+import type { IssuedTokens } from "./fencing/tokens.ts";
 
 interface FailedAttempt {
   readonly request: AcquireRequest;
@@ -27,7 +27,8 @@ export function failureOf(round: Round, failed: FailedAttempt, rules: Rules): Fa
     spansSlots ||
     hasLateQuorum(round, rules) ||
     (code === "misuse" && round.finalCauses.length > 0);
-  return { kind: "failed", code, round, attemptCount, cause, isOwn };
+  const latest = (issued?.kind === "failed" ? issued.round : undefined) ?? round;
+  return { kind: "failed", code, round: latest, attemptCount, cause, isOwn };
 }
 
 /** Whether so many nodes have the keys in different slots that the others are no quorum. */

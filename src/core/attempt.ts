@@ -5,6 +5,7 @@ import type { AcquireOutcome, AcquireRequest } from "./acquisition.ts";
 import { askForVotes, awaitVotes } from "./asking.ts";
 import { failureOf } from "./attempt-failure.ts";
 import { detach, generateValue, now } from "./effects.ts";
+import { firstDrawFor, issueTokens } from "./fencing/tokens.ts";
 import { awaitLateVotes } from "./late-votes.ts";
 import { Lease } from "./lease.ts";
 import { withLabel } from "./owner-value.ts";
@@ -12,7 +13,6 @@ import type { Swap } from "./queue/hand-off.ts";
 import { Round } from "./round.ts";
 import { deadlineOf, type Rules, tally, type Tally } from "./rules.ts";
 import { quorumTimeoutMs } from "./timeouts.ts";
-import { issueTokensFor } from "./tokens.ts";
 import { undo } from "./undo.ts";
 
 interface Turn {
@@ -28,7 +28,7 @@ export function* attempt(
   { attemptCount, swap, giveUpAtMs }: Turn,
   rules: Rules,
 ): Procedure<AcquireOutcome> {
-  const { resource, others, ttlMs } = request;
+  const { resource, others, ttlMs, tokenSource } = request;
   const { guard, driftFactor } = rules;
   const value = withLabel(yield* generateValue(), request.label);
 
@@ -41,7 +41,17 @@ export function* attempt(
   request.onAttempt?.({ round, attemptCount });
   try {
     // 2. Set the same key and value on all nodes in parallel, with a short timeout.
-    const command: AcquireCommand = { kind: "acquire", resource, others, value, ttlMs, replaces, guard };
+    const draw = firstDrawFor(tokenSource);
+    const command: AcquireCommand = {
+      kind: "acquire",
+      resource,
+      others,
+      value,
+      ttlMs,
+      replaces,
+      guard,
+      draw,
+    };
     yield askForVotes(round, { command, untilMs }, rules);
     const decision = yield* awaitVotes(round, { rules, untilMs, deadlineMs }, () => decide(round, rules));
     if (swap !== undefined) yield swap.decided();
@@ -50,7 +60,10 @@ export function* attempt(
     const last = late ?? { round, decision, deadlineMs };
 
     // 3. Require a quorum, and time left after any fencing tokens have been issued.
-    const issued = last.decision === "won" ? yield* issueTokensFor(request, last.deadlineMs) : undefined;
+    const issued =
+      last.decision === "won"
+        ? yield* issueTokens(tokenSource, { command, round: last.round, deadlineMs: last.deadlineMs }, rules)
+        : undefined;
     const grantedAtMs = issued?.kind === "drawn" ? yield* now() : Infinity;
     const isVetoed = round.isVetoed || last.round.isVetoed;
     if (issued?.kind === "drawn" && grantedAtMs < last.deadlineMs && !isVetoed) {

@@ -12,6 +12,7 @@ import type {
   TokenSource,
   Waiter,
 } from "../ports/effect.ts";
+import type { Round } from "./round.ts";
 
 const NOW: Effect = { kind: "now" };
 const GENERATE_VALUE: Effect = { kind: "draw-value" };
@@ -83,7 +84,9 @@ export function sleepUntil(untilMs: number): Effect {
 }
 
 export type IssuedToken =
-  { readonly kind: "drawn"; readonly token: bigint } | { readonly kind: "failed"; readonly cause: unknown };
+  | { readonly kind: "drawn"; readonly token: bigint }
+  /** With `round`, the nodes were the source, and these were their votes. */
+  | { readonly kind: "failed"; readonly cause: unknown; readonly round?: Round };
 
 /** Requests a fencing token. No answer by `untilMs` is a failure. */
 export function* issueToken(source: TokenSource, resource: string, untilMs: number): Procedure<IssuedToken> {

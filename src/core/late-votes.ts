@@ -30,7 +30,7 @@ export function* awaitLateVotes(
   { command, giveUpAtMs }: { readonly command: AcquireCommand; readonly giveUpAtMs: number },
   rules: Rules,
 ): Procedure<Decided | undefined> {
-  const { resource, others, value, ttlMs, guard } = command;
+  const { resource, others, value, ttlMs, guard, draw } = command;
   const { nodeNames, quorum, driftFactor } = rules;
   const countsAtMs = acquired.lateVotesCountAtMs(quorum - acquired.grantedCount);
   const latestMs = Math.max(giveUpAtMs, acquired.startedAtMs + PATIENCE_SHARE * ttlMs);
@@ -50,13 +50,13 @@ export function* awaitLateVotes(
   const deadlineMs = deadlineOf({ startedAtMs: nowMs, ttlMs, driftFactor });
   const untilMs = Math.min(nowMs + quorumTimeoutMs(rules, ttlMs), deadlineMs);
   const unproven = acquired.nodesWhere((_, reply) => reply?.kind !== "granted");
-  yield askForVotes(round, { command: extension, untilMs, unproven }, rules);
+  yield askForVotes(round, { command: { ...extension, draw }, untilMs, unproven }, rules);
   const decide = (): Tally => tally({ yes: round.grantedCount, silent: round.silentCount, quorum });
   const decision = yield* awaitVotes(round, { rules, untilMs, deadlineMs }, decide);
   // An old server cannot extend a key without scripts. The first round's votes count by now, for what is left of their TTL.
   const firstDeadlineMs = deadlineOf({ startedAtMs: acquired.startedAtMs, ttlMs, driftFactor });
   const hasOnlyErrors = decision === "lost" && round.answerCount === round.grantedCount && !round.isVetoed;
-  if (hasOnlyErrors && nowMs < firstDeadlineMs)
+  if (hasOnlyErrors && draw === undefined && nowMs < firstDeadlineMs)
     return { round: acquired, decision: "won", deadlineMs: firstDeadlineMs };
   return { round, decision, deadlineMs };
 }

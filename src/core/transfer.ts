@@ -13,7 +13,7 @@
 import type { AcquireCommand, Target } from "../ports/command.ts";
 import type { Procedure } from "../ports/effect.ts";
 import type { AcquireOutcome, AcquireRequest, Failure } from "./acquisition.ts";
-import { issueTokensFor } from "./tokens.ts";
+import { firstDrawFor, issueTokens } from "./fencing/tokens.ts";
 import { detach, generateValue, now } from "./effects.ts";
 import { followSwap } from "./queue/hand-off.ts";
 import { Lease } from "./lease.ts";
@@ -81,6 +81,7 @@ export function* resume(transfer: Transfer, request: ResumeRequest, rules: Rules
       replaces,
       mustReplace: true,
       guard,
+      draw: firstDrawFor(tokenSource),
       ...fresh,
     };
     const unproven = uncounted.map((name) => rules.nodeNames.indexOf(name));
@@ -91,7 +92,9 @@ export function* resume(transfer: Transfer, request: ResumeRequest, rules: Rules
       () => decide(round, transfer, rules),
     );
     const issued =
-      decision === "won" ? yield* issueTokensFor({ resource, others, tokenSource }, deadlineMs) : undefined;
+      decision === "won"
+        ? yield* issueTokens(tokenSource, { command, round, deadlineMs, uncounted: unproven }, rules)
+        : undefined;
     const grantedAtMs = yield* now();
     if (issued?.kind === "drawn" && grantedAtMs < deadlineMs && !round.isVetoed) {
       const lease = new Lease({ deadlineMs, round, grantedAtMs, ...fresh });

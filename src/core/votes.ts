@@ -19,7 +19,9 @@ export function voteFrom(reply: NodeReply, node: string, roundTripMs: number): V
     return code === undefined ? { node, kind, cause, roundTripMs } : { node, kind, cause, code, roundTripMs };
   }
   if (reply.kind === "granted") {
-    return reply === GRANTED ? { node, kind: reply.kind, roundTripMs } : { node, ...reply, roundTripMs };
+    // A count is the coordinator's own business.
+    const isPlain = reply === GRANTED || reply.counted !== undefined;
+    return isPlain ? { node, kind: reply.kind, roundTripMs } : { node, ...reply, roundTripMs };
   }
   if (reply.reason === "quarantined") {
     const vote = { node, kind: reply.kind, reason: reply.reason, leftMs: reply.leftMs, roundTripMs };

@@ -134,7 +134,7 @@ function assertWrite(write: unknown): asserts write is FencedWrite & { readonly 
   }
   if (typeof token !== "bigint") {
     throw misuse(
-      "token must be the lock's fencingToken, a bigint: pass a token source to acquire as the fencing option",
+      "token must be the lock's fencingToken, a bigint: pass fencing: true, or a token source, to acquire",
     );
   }
   if (typeof holder !== "string" || holder === "") {

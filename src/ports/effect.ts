@@ -109,10 +109,7 @@ export type Resumption =
 
 export type Procedure<Result> = Generator<Effect, Result, Resumption>;
 
-/**
- * A source of fencing tokens outside the lock's nodes. Redlock issues none: per-node counters are not monotonic, even
- * without faults.
- */
+/** A source of fencing tokens outside the lock's nodes. */
 export interface TokenSource {
   /**
    * Issues a token greater than every earlier one for this resource, across all clients. A rejection undoes the

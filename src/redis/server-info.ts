@@ -97,9 +97,12 @@ function replicasIn(text: string): readonly Replica[] {
 const MILLIS_PER_SECOND = 1000;
 const MICROS_PER_MILLI = 1000;
 
-/** Parses the reply to `TIME`: seconds and microseconds. */
+/** Parses the reply to `TIME`, which has seconds and microseconds, or the reply to `INFO server`. */
 export function timeMsFrom(answer: unknown): number | undefined {
-  if (!Array.isArray(answer)) return undefined;
+  if (!Array.isArray(answer)) {
+    const micros = counterFrom(answer, "server_time_usec");
+    return micros === undefined ? undefined : micros / MICROS_PER_MILLI;
+  }
   const timeMs = Number(answer[0]) * MILLIS_PER_SECOND + Number(answer[1]) / MICROS_PER_MILLI;
   return Number.isNaN(timeMs) ? undefined : timeMs;
 }

@@ -45,3 +45,15 @@ test("a short gain costs no lock on a server that cannot extend a key", async ()
 
   expect(lock.votes).toMatchObject([{ kind: "granted", clockGainMs: 100 }]);
 });
+
+test("a client that may not call TIME reads the clock in INFO", async () => {
+  const server = await startServer();
+  await server.ask("ACL", "SETUSER", "app", "on", ">secret", "+@all", "-time", "~*");
+  const client = openClient([server.url.replace("://", "://app:secret@")], { firstUse: "trust" });
+  const warnings = warningsOf(client);
+  await client.ready();
+  await server.ask("SET", "redlock:clock", [60_000, Date.now() - 1000, LONG_MS].join(" "));
+
+  await expect(client.acquire("job", 10_000)).rejects.toThrow("its clock may have gained 60000 ms");
+  expect(warnings.filter((message) => message.includes("denies TIME"))).toEqual([]);
+});

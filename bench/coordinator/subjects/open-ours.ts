@@ -1,25 +1,25 @@
 /** The coordinator as it is shipped. */
 import { Redis } from "ioredis";
 import { Redlock as DropIn } from "../../../src/drop-in.ts";
-import { type NodeAddress, Redlock } from "../../../src/index.ts";
+import { createRedisCounter, type NodeAddress, Redlock } from "../../../src/index.ts";
 import type { OurName, Retry, Subject } from "../subject.ts";
 
 const WAIT_MAX_MS = 60_000;
 const CONNECT_WAIT_MS = 5_000;
 const MAX_TTL_MS = 60_000;
 
-export async function openOurs(
-  addresses: readonly NodeAddress[],
-  retry: Retry,
-  name: OurName,
-): Promise<Subject> {
-  const redlock = new Redlock(addresses, {
+/** @param given for `ours-counter`, the counter's server comes first. */
+export async function openOurs(given: readonly NodeAddress[], retry: Retry, name: OurName): Promise<Subject> {
+  const [first = "", ...others] = given;
+  const counter = name === "ours-counter" ? createRedisCounter(first) : undefined;
+  const fencing = name === "ours-fenced" || counter;
+  const redlock = new Redlock(counter === undefined ? given : others, {
     // Each part starts on empty servers, so the first quarantine can be skipped.
-    restartGuard: name === "ours" ? { maxTtlMs: MAX_TTL_MS, firstUse: "trust" } : "off",
+    restartGuard: name === "ours-unguarded" ? "off" : { maxTtlMs: MAX_TTL_MS, firstUse: "trust" },
     ...(retry === false ? {} : { retryBaseMs: 2 * retry.delayMs }),
   });
   await (await redlock.acquire("bench:first", 1000, { waitMs: CONNECT_WAIT_MS })).release();
-  const patience = { waitMs: retry === false ? 0 : WAIT_MAX_MS };
+  const patience = { waitMs: retry === false ? 0 : WAIT_MAX_MS, ...(fencing && { fencing }) };
   return {
     acquire: async (resource, ttlMs) => {
       const lock = await redlock.acquire(resource, ttlMs, patience);
@@ -27,7 +27,7 @@ export async function openOurs(
     },
     hold: (resource, ttlMs) => holdIn((body) => redlock.using(resource, ttlMs, body)),
     using: (resource, ttlMs, work) => redlock.using(resource, ttlMs, work),
-    close: () => redlock.close(),
+    close: () => Promise.all([redlock.close(), counter?.close()]),
   };
 }
 

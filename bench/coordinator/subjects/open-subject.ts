@@ -22,6 +22,8 @@ export function openSubject({ name, urls, group, retry, peersFolder }: SubjectSp
   switch (name) {
     case "ours":
     case "ours-unguarded":
+    case "ours-fenced":
+    case "ours-counter":
       return openOurs(addresses, retry, name);
     case "ours-acquire":
       return openOurs(addresses, retry, "ours");

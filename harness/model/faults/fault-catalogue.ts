@@ -334,7 +334,7 @@ export const FAULT_CATALOGUE: { readonly [Kind in FaultKind]: Row<Kind> } = {
     whyNotLocal: "the lab attaches replicas to real servers only before a run",
   },
   "configure-node": {
-    summary: "denies `TIME` in a node's ACL, or turns its eviction on",
+    summary: "hides a node's clock from its clients, or turns its eviction on",
     story: "changes the configuration of NODES",
     ...ONLY_HINDERS,
     situation: null,

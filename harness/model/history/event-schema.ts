@@ -485,6 +485,8 @@ export const HEADER_SCHEMA = strictObject({
   waitsAfterEviction: z.literal(true).exactOptional(),
   /** The plan makes a node's clock gain time, and the clients count no vote there until its keys would have expired. */
   waitsAfterClockGain: z.literal(true).exactOptional(),
+  /** The tokens of all resources come from one sequence, so no two locks have the same one. */
+  hasOneTokenSequence: z.literal(true).exactOptional(),
   /** The lock under test claims a restart guard of its own. */
   claimsRestartGuard: z.literal(true).exactOptional(),
   /** A user's lock sent a command such as INCR, on any key. Only real servers record this. */

@@ -1,5 +1,6 @@
 /** The promises that each kind of client makes. */
 import { flushesNode } from "../faults/fault-catalogue.ts";
+import { mayLackClocks } from "../faults/quorum-tokens.ts";
 import type { LockPromise } from "../plan/promises.ts";
 import { type RunPlan, waitsAfterEviction, warmsUpUnguarded } from "../plan/run-plan.ts";
 import { COORDINATOR, isForeignLock } from "./libraries.ts";
@@ -21,11 +22,12 @@ export function promisesFor(plan: RunPlan): readonly LockPromise[] {
   // A client that sees no correctly guarded node may claim an empty one, which stops the others until a repair.
   const mayClaim = workers.some(({ membership }) => membership?.length === 1 || membership?.every(isFlushed));
   const isRepaired = workers.some(({ client }) => client?.reconfigures === true);
-  const lacksTokens = workers.some(({ client }) => client?.tokenFault !== undefined);
+  const lacksClocks = mayLackClocks(plan);
+  const lacksTokens = lacksClocks || workers.some(({ client }) => client?.tokenFault !== undefined);
   // The first call of a new coordinator also waits for the start-up probe, which `settling` does not allow for.
   const startsLate = workers.some(({ client }) => client?.startUp === "late");
   return [
-    ...(mayClaim && !isRepaired ? [] : TEXTBOOK),
+    ...(lacksClocks || (mayClaim && !isRepaired) ? [] : TEXTBOOK),
     ...(hasConflict || lacksTokens || mayStandBack(plan) ? [] : (["progress"] as const)),
     ...(startsLate ? [] : (["time-limits"] as const)),
     "cleanup",

@@ -60,6 +60,7 @@ export function guardHeaderOf(plan: RunPlan): {
   readonly keepsHeldLocks?: true;
   readonly waitsAfterEviction?: true;
   readonly waitsAfterClockGain?: true;
+  readonly hasOneTokenSequence?: true;
 } {
   if (!plan.settings.restartGuard) return {};
   const keepsHeldLocks = plan.deployment?.heldLocks === "keep";
@@ -69,6 +70,7 @@ export function guardHeaderOf(plan: RunPlan): {
     ...(keepsHeldLocks && { keepsHeldLocks }),
     ...(waitsAfterEviction(plan) && { waitsAfterEviction: true }),
     ...(waitsAfterClockGain(plan) && { waitsAfterClockGain: true }),
+    ...(plan.settings.tokenSource === "quorum" && { hasOneTokenSequence: true }),
   };
 }
 

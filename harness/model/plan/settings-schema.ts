@@ -39,9 +39,10 @@ export const SETTINGS_SCHEMA = strictObject({
   /**
    * Where fencing tokens come from. `counter` is a separate server, and `replicated-counter` is such a server with a
    * lagging replica. With `node-counters`, each node counts, and a worker takes the highest number. With
-   * `raised-counters`, the worker also writes that number back to the nodes.
+   * `raised-counters`, the worker also writes that number back to the nodes. `quorum` is `fencing: true` of our
+   * coordinator, and needs its restart guard.
    */
-  tokenSource: z.enum(["counter", "replicated-counter", "node-counters", "raised-counters"]),
+  tokenSource: z.enum(["counter", "replicated-counter", "node-counters", "raised-counters", "quorum"]),
   /** Asynchronous replicas per node, 0 to 5. */
   replicaCount: z.int().min(0).max(5),
   /** How much of the pause between two attempts is random, from 0 (none) to 1 (all of it). */

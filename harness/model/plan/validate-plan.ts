@@ -327,6 +327,8 @@ export function validateClientUsage(plan: RunPlan): RunPlan {
   }
   if (!settings.restartGuard && workers.some(({ client }) => client?.restartGuard !== undefined))
     throw new UsageError(`"client.restartGuard" needs the restart guard. Set restartGuard in the settings.`);
+  if (settings.tokenSource === "quorum" && !(strategy === "coordinator" && settings.restartGuard))
+    throw new UsageError(`The tokenSource "quorum" needs the strategy coordinator, and restartGuard.`);
   validateHeldLocks(plan);
   for (const { id, client, membership, ttlMs } of workers) {
     if (client?.callers?.some((caller) => (caller.ttlMs ?? 0) > ttlMs) === true)

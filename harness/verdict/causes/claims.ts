@@ -3,6 +3,7 @@
  * example, an empty restart is no excuse for a lock that claims a restart guard. The claims come from the header and
  * the plan. Without a plan, the lock is held to every promise.
  */
+import { keepsTokenOrder } from "../../model/faults/quorum-tokens.ts";
 import { COORDINATOR, isForeignLock } from "../../model/locks/libraries.ts";
 import { promisesFor } from "../../model/locks/lock-promises.ts";
 import { requestOf } from "../../evidence/leases/calls.ts";
@@ -111,10 +112,14 @@ export function isExcused(
 
 /**
  * Whether the token source excuses tokens that repeat or fall. Tokens are reliable only if they come from one counter,
- * and that counter lost no data between the grants.
+ * and that counter lost no data between the grants, or from our coordinator within its bounds.
  */
-export const lacksDurableCounter = (holds: readonly Hold[], run: KnownRun): boolean =>
-  run.plan !== undefined && (run.plan.settings.tokenSource !== "counter" || losesCounter(holds, run));
+export function lacksDurableCounter(holds: readonly Hold[], run: KnownRun): boolean {
+  const { plan } = run;
+  if (plan === undefined) return false;
+  if (plan.settings.tokenSource === "quorum") return !keepsTokenOrder(plan);
+  return plan.settings.tokenSource !== "counter" || losesCounter(holds, run);
+}
 
 /** Whether a fault between the grants can have reset a counter. */
 export function losesCounter(holds: readonly Hold[], run: KnownRun): boolean {

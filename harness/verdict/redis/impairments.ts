@@ -5,7 +5,7 @@
  * time to reconnect. A worker is also impaired while it is paused, while a fault hits its links, and after its death.
  */
 import { clockWaits } from "../../evidence/keys/clock-waits.ts";
-import { type GuardSilence, guardSilences, isGuardKey } from "../../evidence/keys/guard-silences.ts";
+import { type GuardSilence, guardSilences, recordsLoss } from "../../evidence/keys/guard-silences.ts";
 import { ownersOf } from "../../evidence/keys/key-owners.ts";
 import type { SpanMs } from "../../evidence/moment.ts";
 import { beganMs, outagesFor, workerDeaths, workerPauses } from "../../evidence/outages.ts";
@@ -112,7 +112,7 @@ function quarantinesInMemory(worker: WorkerId, history: History): readonly Guard
     const laterWrites = eventsOf(history, "key-set").filter(
       (write) => write.seq > down.seq && write.node === node && write.cause === "command",
     );
-    if (laterWrites.some(({ resource }) => isGuardKey(resource))) return [];
+    if (laterWrites.some(({ resource }) => recordsLoss(resource))) return [];
     const ownWrite = laterWrites.find(({ value }) => ownersOf(history, value).includes(worker));
     const firstWriteMs = ownWrite?.atMs ?? Infinity;
     // After a restart, the client writes nothing to the node until the quarantine is over.

@@ -22,16 +22,26 @@ interface TokenPair {
 
 export function checkTokenOrder(history: History): Verdict {
   const evidence: Evidence[] = [];
-  for (const [resource, holds] of tokenHoldsByResource(history)) {
+  const all = tokenHoldsOf(history);
+  for (const [resource, holds] of Map.groupBy(all, ({ hold }) => hold.resource)) {
     const repeated = findRepeatedTokens(holds).map((pair) => repetitionOf(pair, resource));
     const falling = findFallingTokens(holds, workersApartMs(history)).map((pair) => fallOf(pair, resource));
     evidence.push(...repeated.slice(0, EVIDENCE_MAX), ...falling.slice(0, EVIDENCE_MAX));
   }
+  if (history.header.hasOneTokenSequence === true) {
+    const shared = findRepeatedTokens(all).filter(isOfTwoResources).slice(0, EVIDENCE_MAX);
+    evidence.push(...shared.map(sharingOf));
+  }
   return verdictFromEvidence(evidence);
 }
 
-function tokenHoldsByResource(history: History): ReadonlyMap<string, readonly TokenHold[]> {
-  const tokenHolds = holdsOf(history).flatMap((hold) => {
+/** The resources of one lock share its token. */
+function isOfTwoResources({ earlier, later }: TokenPair): boolean {
+  return earlier.hold.resource !== later.hold.resource && earlier.hold.value !== later.hold.value;
+}
+
+function tokenHoldsOf(history: History): readonly TokenHold[] {
+  return holdsOf(history).flatMap((hold) => {
     if (hold.fencingToken === undefined) return [];
     // A lock that reports no deadline may return its token after its keys have expired, when a rival already has a
     // higher one. The token was issued while the keys were alive. So the hold is placed in their last millisecond, and
@@ -53,7 +63,6 @@ function tokenHoldsByResource(history: History): ReadonlyMap<string, readonly To
       to: hold.declared.at(-1)?.to ?? momentAt(from.atMs),
     };
   });
-  return Map.groupBy(tokenHolds, ({ hold }) => hold.resource);
 }
 
 /** Pairs each hold that repeats a token with the last hold that had it. */
@@ -100,6 +109,12 @@ function repetitionOf(pair: TokenPair, resource: string): Evidence {
     pair,
     `${both}, granted it at ${formatMs(later.hold.granted.atMs)} ms, have the same token, ${later.token}`,
   );
+}
+
+function sharingOf(pair: TokenPair): Evidence {
+  const { earlier, later } = pair;
+  const both = `${nameOf(earlier)} on ${earlier.hold.resource} and ${nameOf(later)} on ${later.hold.resource}`;
+  return tokenOrderEvidence(pair, `${both} have the same token, ${later.token}`);
 }
 
 function fallOf(pair: TokenPair, resource: string): Evidence {

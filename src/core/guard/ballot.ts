@@ -66,3 +66,9 @@ export function mayHold(reply: NodeReply): boolean {
 export function unknownFor(cause: string): Extract<NodeReply, { kind: "unknown" }> {
   return { kind: "unknown", cause, mayHaveRun: false };
 }
+
+/** The vote of a node on which the command has already set its key. */
+export function afterWrite(vote: NodeReply): NodeReply {
+  if (vote.kind === "unknown") return { ...vote, mayHaveRun: true };
+  return vote.kind === "refused" ? { ...vote, mayHold: true } : vote;
+}

@@ -14,10 +14,11 @@
  * The gate does no I/O. It asks a `ServerPort`.
  */
 import type { GuardTerms, NodeReply } from "../../ports/command.ts";
+import { TokenCounter } from "../fencing/token-counter.ts";
 import { type Future, launch, start, type Steps } from "../future.ts";
 import { isLate } from "../votes.ts";
 import { Admissions } from "./admission.ts";
-import { type Ballot, mayHold, type Motion, type Voter } from "./ballot.ts";
+import { afterWrite, type Ballot, mayHold, type Motion, type Voter } from "./ballot.ts";
 import { ClockWatch } from "./clock-watch.ts";
 import { Evictions } from "./evictions.ts";
 import { GuardKeys } from "./guard-keys.ts";
@@ -57,6 +58,7 @@ export class Gate {
   readonly evictions: Evictions;
   readonly admissions: Admissions;
   readonly #guardKeys: GuardKeys;
+  readonly #counter: TokenCounter;
   readonly #port: ServerPort;
   readonly #setups: Setups;
 
@@ -65,6 +67,7 @@ export class Gate {
     this.evictions = new Evictions(port, neverEvicts);
     this.admissions = new Admissions(port, setups);
     this.#guardKeys = new GuardKeys(port);
+    this.#counter = new TokenCounter(port, this.clock.own);
     this.#port = port;
     this.#setups = setups;
   }
@@ -91,6 +94,7 @@ export class Gate {
 
   *#judgeReplies(ballot: Ballot, answered: Future<void>): Steps<void> {
     const { server, terms } = ballot;
+    const counting = this.#counter.countBehind(ballot);
     // The clock is read after the guard's keys, so that it shows a gain which has expired their quarantine.
     const guardKeys = this.#guardKeys.readBehind(ballot);
     const readings = {
@@ -100,6 +104,7 @@ export class Gate {
     };
     yield* answered;
     if (guardKeys !== undefined) yield* this.#guardKeys.check(ballot, guardKeys);
+    if (counting !== undefined) yield* this.#counter.distribute(ballot, counting, readings.clock);
     const unadmitted = ballot.voters.filter(({ reply }) => refusedGuardIn(reply) !== undefined);
     const voters = ballot.voters.filter(({ reply }) => reply && refusedGuardIn(reply) === undefined);
     if (unadmitted.length > 0) this.#admit(ballot, unadmitted, readings);
@@ -221,10 +226,4 @@ function refusedGuardIn(reply: NodeReply | undefined): string | undefined {
 function isClaim({ purpose }: Ballot, reply: NodeReply | undefined): boolean {
   if (reply?.kind !== "refused") return reply?.kind === "granted";
   return purpose !== "trust" && reply.reason !== "mismatched";
-}
-
-/** The vote of a node on which the command has already set its key. */
-function afterWrite(vote: NodeReply): NodeReply {
-  if (vote.kind === "unknown") return { ...vote, mayHaveRun: true };
-  return vote.kind === "refused" ? { ...vote, mayHold: true } : vote;
 }

@@ -16,6 +16,8 @@ export const REPLICATION_KEY = "redlock:replication";
 export const EVICTIONS_KEY = "redlock:evictions";
 /** A gain of the server's clock that some client has watched. */
 export const CLOCK_KEY = "redlock:clock";
+/** The counter of fencing tokens, as a decimal number. */
+export const TOKENS_KEY = "redlock:tokens";
 /** The maximum TTLs to which the guard may be raised, separated by spaces. */
 export const RAISE_KEY = "redlock:raise";
 /** Expires with the last lock of a node list that `redlock.reconfigure()` has replaced on a minority. */
@@ -27,6 +29,7 @@ export const GUARD_KEYS: readonly string[] = [
   REPLICATION_KEY,
   EVICTIONS_KEY,
   CLOCK_KEY,
+  TOKENS_KEY,
   RAISE_KEY,
   WAIT_KEY,
 ];

@@ -15,7 +15,7 @@
  * its extension counts. That is not true of a key that was set without a vote, as by a re-seed. Such a key may have taken
  * the place of a lost one, so it is *unproven*, and waits like a new lock.
  */
-import type { GuardCommand, LockCommand, NodeReply } from "../../ports/command.ts";
+import { drawOf, type GuardCommand, type LockCommand, type NodeReply } from "../../ports/command.ts";
 import { mayHold, type Voter } from "./ballot.ts";
 
 /** One answer to the question. Times are on the client's monotonic clock. */
@@ -40,7 +40,11 @@ export function ruleOn({ command }: Voter, reply: NodeReply, found: Losses): Nod
   // An error or a wrong configuration says more than a loss.
   if (reply.kind === "unknown" || (reply.kind === "refused" && reply.reason === "mismatched")) return reply;
   const isNew = isNewKey(command) && (command.kind !== "extend" || mayHold(reply));
-  const losses = found.losses.filter(({ cause }) => cause === "failback" || isNew);
+  // An evicted key may have been the counter of fencing tokens.
+  const fearsEviction = isNew || drawOf(command) !== undefined;
+  const losses = found.losses.filter(
+    ({ cause }) => cause === "failback" || (cause === "clock" ? isNew : fearsEviction),
+  );
   // The server has already refused a script after a restart or a flush.
   let leftMs = "leftMs" in reply ? reply.leftMs : 0;
   let gain: Extract<Loss, { cause: "clock" }> | undefined;

@@ -30,6 +30,14 @@ export interface EvictionRecord {
   readonly leftMs: number;
 }
 
+/** Sets the counter of fencing tokens to `max(counter, floor) + by`, if the guard allows a vote. */
+export interface CountRequest {
+  readonly server: Server;
+  readonly terms: GuardTerms;
+  readonly floor: number;
+  readonly by: number;
+}
+
 /** The questions for an independent master. */
 export interface ServerPort {
   /** The client's monotonic clock. */
@@ -37,7 +45,7 @@ export interface ServerPort {
   /** Ends after this many real milliseconds, or fails when the node is closed. Resolve it to cancel its timer. */
   pause(forMs: number): Future<void>;
   isOpenOn(server: Server): boolean;
-  /** `undefined` if the server denies `TIME`. */
+  /** `undefined` if the server hides its clock. */
   readClock(): Future<ClockReading | undefined>;
   /** The text of `CLOCK_KEY`; `undefined` if the server denies that read. */
   readGainRecord(): Future<string | null | undefined>;
@@ -46,6 +54,8 @@ export interface ServerPort {
   readGuardKeys(server: Server): Future<readonly unknown[] | undefined>;
   /** Runs the script's check of the guard for this command, and nothing else. It never grants. */
   checkGuard(server: Server, command: AcquireCommand): Future<NodeReply>;
+  /** The counter afterwards, or why there is no count. */
+  count(request: CountRequest): Future<number | NodeReply>;
   readEvictions(server: Server, withPolicy: boolean): Future<EvictionCounts>;
   /** In any order with the other questions. */
   readEvictionRecord(): Future<EvictionRecord | undefined>;

@@ -28,6 +28,9 @@ import { SetupReader } from "./setup-reader.ts";
 /** Clocks differ by milliseconds, and are corrected in small steps. An acquire waits for those without a word. */
 const REPORTED_GAIN_MS = 1000;
 
+const NO_COUNTER =
+  "fencing: true needs the restart guard on the server, which needs scripts, a run_id in INFO and the keys redlock:*";
+
 /** The nodes of one coordinator share their claims, and so find each other's clocks. */
 const clocksByList = new WeakMap<ServerClaims, Set<ServerClock>>();
 
@@ -114,6 +117,12 @@ export class NodeGuard {
     if (!this.#runsOnServer(connection)) return;
     this.warnings.ofDowngrade(connection);
     this.writer.prepareRaise(terms);
+  }
+
+  /** The reply to a fenced command, if the server cannot keep a counter of tokens. */
+  whyNoCounter(connection: ServerConnection): NodeReply | undefined {
+    if (this.#runsOnServer(connection)) return undefined;
+    return { kind: "unknown", cause: NO_COUNTER, mayHaveRun: false, isFinal: true };
   }
 
   noteHandshake(): void {

@@ -1,12 +1,19 @@
 /** Answers the gate's questions from a real server. */
 import type { Redis } from "ioredis";
-import { Future } from "../../core/future.ts";
+import { Future, start, type Steps } from "../../core/future.ts";
 import { RECORD_TTL_MS } from "../../core/guard/evictions.ts";
 import type { GuardChange } from "../../core/guard/guard-admission.ts";
-import { CLOCK_KEY, EVICTIONS_KEY, GUARD_KEY, QUARANTINE_KEY } from "../../core/guard/guard-record.ts";
+import {
+  CLOCK_KEY,
+  EVICTIONS_KEY,
+  GUARD_KEY,
+  QUARANTINE_KEY,
+  TOKENS_KEY,
+} from "../../core/guard/guard-record.ts";
 import type { ClockReading } from "../../core/guard/server-clock.ts";
 import {
   CLOSED,
+  type CountRequest,
   type EvictionCounts,
   type EvictionRecord,
   type ServerPort,
@@ -17,7 +24,7 @@ import { futureOf } from "../../runtime/futures.ts";
 import { clearRealTimeout, setRealTimeout } from "../../runtime/real-timers.ts";
 import { systemClock } from "../../runtime/system.ts";
 import { replyFromFailure, replyFromWire } from "../commands/replies.ts";
-import { checkGuard, withText } from "../commands/wire.ts";
+import { checkGuard, countCommand, type WireCommand, withText } from "../commands/wire.ts";
 import { twemproxyOf } from "../connection/client.ts";
 import { failureText, isServerError, unknownReply } from "../server-errors.ts";
 import { counterFrom, evictionPolicyFrom, replicationFrom, timeMsFrom } from "../server-info.ts";
@@ -27,20 +34,24 @@ import { ignoreRefusal, type NodeLine, askBehind } from "./node-line.ts";
 const READ_GUARD = [withText({ name: "MGET", args: [GUARD_KEY, QUARANTINE_KEY] })];
 const READ_GAIN = [withText({ name: "GET", args: [CLOCK_KEY] })];
 const TIME_DENIED =
-  "denies TIME, so a jump of its clock goes unnoticed, and two clients can then hold a lock. Grant this user +time";
+  "denies TIME, and its INFO shows no time either. So a jump of its clock goes unnoticed, and two clients can then hold a lock. Grant this user +time";
 const GAIN_DENIED = `denies the key ${CLOCK_KEY}, so a new client can miss a jump of its clock, and two clients can then hold a lock. Grant this user ~redlock:*, after your keyPrefix if you have one`;
+const COUNT_NEEDS = `fencing: true needs +eval and the key ${TOKENS_KEY}, after your keyPrefix if you have one`;
 /** Redis 6 takes only one section in each call. */
 const SECTIONS = ["stats", "memory"];
+const directInfo = (section: string): WireCommand => withText({ name: "INFO", args: [section] });
 const DIRECT = {
   time: [withText({ name: "TIME", args: [] })],
-  info: SECTIONS.map((section) => withText({ name: "INFO", args: [section] })),
+  serverInfo: [directInfo("server")],
+  info: SECTIONS.map(directInfo),
 };
 /** twemproxy forwards neither command, and routes a script by its key. */
+const proxiedInfo = (section: string): WireCommand =>
+  withText({ name: "EVAL", args: ["return redis.call('INFO', ARGV[1])", "1", GUARD_KEY, section] });
 const PROXIED = {
   time: [withText({ name: "EVAL", args: ["return redis.call('TIME')", "1", GUARD_KEY] })],
-  info: SECTIONS.map((section) =>
-    withText({ name: "EVAL", args: ["return redis.call('INFO', ARGV[1])", "1", GUARD_KEY, section] }),
-  ),
+  serverInfo: [proxiedInfo("server")],
+  info: SECTIONS.map(proxiedInfo),
 };
 
 /** The port of one node. */
@@ -52,6 +63,7 @@ export class ServerReader implements ServerPort {
   readonly #client: Redis;
   readonly #guardWriter: GuardWriter;
   readonly #pauses = new Set<Future<void>>();
+  #readsClockInInfo = false;
 
   constructor(line: NodeLine, guardWriter: GuardWriter, report: ServerPort["report"]) {
     this.nowMs = line.nowMs;
@@ -85,21 +97,34 @@ export class ServerReader implements ServerPort {
     for (const pause of this.#pauses) pause.reject(new Error(CLOSED));
   }
 
+  readClock(): Future<ClockReading | undefined> {
+    return start(this.#readEitherClock());
+  }
+
+  /** A server that denies `TIME` shows its clock in `INFO` too, since Redis 6.2. The way that works is tried first. */
+  *#readEitherClock(): Steps<ClockReading | undefined> {
+    const reading = yield* this.#askClock();
+    if (reading !== undefined) return reading;
+    this.#readsClockInInfo = !this.#readsClockInInfo;
+    const other = yield* this.#askClock();
+    if (other === undefined) this.#line.warnOfRisk(TIME_DENIED);
+    return other;
+  }
+
   /**
    * Of the client's two clocks, the wall clock is read later at the question, and earlier at the reply. A pause between
    * them can then never look like a frozen process.
    */
-  readClock(): Future<ClockReading | undefined> {
+  #askClock(): Future<ClockReading | undefined> {
     const askedAtMs = systemClock.machineMs();
     const askedWallMs = Date.now() - askedAtMs;
-    return askBehind(this.#line, { commands: this.#commands.time }, ([answer]) => {
+    const { time, serverInfo } = this.#commands;
+    return askBehind(this.#line, { commands: this.#readsClockInInfo ? serverInfo : time }, ([answer]) => {
       const wallMs = Date.now();
       const answeredAtMs = systemClock.machineMs();
       const serverMs = timeMsFrom(answer);
-      if (serverMs !== undefined)
-        return { serverMs, askedAtMs, answeredAtMs, askedWallMs, answeredWallMs: wallMs - answeredAtMs };
-      this.#line.warnOfRisk(TIME_DENIED);
-      return undefined;
+      if (serverMs === undefined) return undefined;
+      return { serverMs, askedAtMs, answeredAtMs, askedWallMs, answeredWallMs: wallMs - answeredAtMs };
     });
   }
 
@@ -136,6 +161,21 @@ export class ServerReader implements ServerPort {
             : reply.reject(failure),
       });
     return reply;
+  }
+
+  count(request: CountRequest): Future<number | NodeReply> {
+    const count = new Future<number | NodeReply>();
+    this.#line.writer.write(countCommand(request), {
+      onAnswer: (answer) =>
+        count.resolve(typeof answer === "string" ? Number(answer) : replyFromWire("acquire", answer)),
+      onFailure: (failure) => {
+        const reply = replyFromFailure(failure, this.#line.disconnectReason());
+        count.resolve(
+          reply.isDenied === true ? { ...reply, cause: `${reply.cause}; ${COUNT_NEEDS}` } : reply,
+        );
+      },
+    });
+    return count;
   }
 
   readEvictions(server: Server, withPolicy: boolean): Future<EvictionCounts> {

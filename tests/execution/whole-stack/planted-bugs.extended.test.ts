@@ -20,7 +20,7 @@ const SHRUNK: readonly string[] = sample(
   ["earlier-conflicts-do-not-veto", "reconfigure-changes-nothing"],
 );
 
-describe.each(["known-bugs", "service-bugs", "transfer-bugs"])("%s", (name) => {
+describe.each(["known-bugs", "service-bugs", "token-bugs", "transfer-bugs"])("%s", (name) => {
   const file = packageFile(`bench/reach/${name}.json`);
   const planted = plantBugs(file);
   const schedules = storedSchedules(file);

@@ -11,12 +11,12 @@ type NextFault = () => ClientUsage["tokenFault"];
 const TOKEN_DELAY_MS = 200;
 
 /** Returns a function that makes the options of the next acquire. */
-export function callOptions(usage: ClientUsage): (tokens: TokenSource | undefined) => CallOptions {
+export function callOptions(usage: ClientUsage): (tokens: CallOptions["fencing"]) => CallOptions {
   const nextFault = faultOnEveryOtherRequest(usage);
   let timeout: AbortSignal | undefined;
   return (tokens) => {
     timeout = nextTimeout(timeout, usage);
-    if (tokens !== undefined && usage.tokenFault !== undefined)
+    if (typeof tokens === "object" && usage.tokenFault !== undefined)
       return withFaultyTokens(tokens, timeout, nextFault);
     return withoutAbsent({ signal: timeout, fencing: tokens });
   };

@@ -48,9 +48,10 @@ function connect(init: WorkerInit): PreparedLock & { readonly warm: () => Promis
   // A second coordinator does the warm-up if that needs other options, or if the first is to start cold.
   const isWarm = forWarmUp === options && plan.client?.startUp !== "cold";
   const warming = isWarm ? redlock : new Redlock(members, forWarmUp);
-  const tokens = openLabCounter(init);
+  const tokens = init.tokenSource === "quorum" ? undefined : openLabCounter(init);
+  const source = init.tokenSource === "quorum" || tokens;
   const nextOptions = callOptions(plan.client ?? {});
-  const optionsFor = (fencing: boolean): CallOptions => nextOptions(fencing ? tokens : undefined);
+  const optionsFor = (fencing: boolean): CallOptions => nextOptions(fencing ? source : undefined);
   let closeTimer: NodeJS.Timeout | undefined;
   return {
     warm: () =>

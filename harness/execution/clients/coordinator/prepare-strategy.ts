@@ -73,6 +73,8 @@ function tokensOf(init: WorkerInit, nodes: readonly LabNode[]): TokenSource | un
     case "node-counters":
     case "raised-counters":
       return nodeCounters(nodes, { quorum, raises: tokenSource === "raised-counters" });
+    case "quorum":
+      throw new Error("only the public coordinator draws these tokens");
     case "counter":
     case "replicated-counter":
       return openLabCounter(init);

@@ -20,6 +20,8 @@ export function tokenSourceOf(kind: TokenSourceKind, parts: TokenParts): IssueTo
     case "counter":
     case "replicated-counter":
       return (resource, settle) => line.ask(() => counter.next(resource), settle);
+    case "quorum":
+      throw new Error("the coordinator draws these tokens by itself");
     case "node-counters":
       return (resource, settle) => countOnNodes(parts, resource, (highest) => settle(BigInt(highest)));
     case "raised-counters":

@@ -118,6 +118,10 @@ export class VirtualWorker implements WorkerContext {
     startWorker(worker(plan, { fencing, needsToken: fencing }), this);
   }
 
+  get hasQuorumTokens(): boolean {
+    return this.#context.settings.tokenSource === "quorum";
+  }
+
   /** Simulated owner values need to be unique and readable, not unguessable. */
   generateValue(): string {
     this.#valueCount += 1;

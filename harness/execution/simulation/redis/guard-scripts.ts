@@ -10,6 +10,7 @@ import {
   REPLICATION_KEY,
   SCRIPT_MISMATCHED,
   SCRIPT_QUARANTINED,
+  TOKENS_KEY,
 } from "../../../../src/internal.ts";
 import { NO_EXPIRY, NO_KEY } from "./node-command.ts";
 
@@ -44,6 +45,13 @@ export function admit(
   if (found !== guard) keys.write(GUARD_KEY, guard);
   const leftMs = keys.lifetime(QUARANTINE_KEY);
   return leftMs === NO_EXPIRY ? lengthMs : Math.max(0, leftMs);
+}
+
+/** `COUNT_SCRIPT`, after the check of the guard. */
+export function count(keys: ScriptKeys, floor: number, by: number): number {
+  const next = Math.max(Number(keys.read(TOKENS_KEY)), floor) + by;
+  keys.write(TOKENS_KEY, String(next));
+  return next;
 }
 
 /** `RECORD_PROMOTION_SCRIPT`. @returns the rest of the quarantine. */

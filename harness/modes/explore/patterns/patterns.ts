@@ -20,6 +20,7 @@ import {
   pick,
   withPattern,
 } from "./pattern.ts";
+import { rotatingQuorums } from "./token-pattern.ts";
 import { transfer } from "./transfer-pattern.ts";
 
 const ROLLING_MS = 2_000;
@@ -336,6 +337,12 @@ const BEYOND: Partial<Record<Allowance, Pattern>> = {
   eviction: guard.eviction,
 };
 
+function fixedPatternOf(seed: number): Pattern | undefined {
+  if (seed % 16 === 1) return transfer;
+  if (seed % 32 === 5) return rotatingQuorums;
+  return seed % 48 === 3 ? racingTokens : undefined;
+}
+
 /** Rewrites three in four of the coordinator's drafts, and one in eight of the others unless an assumption is lifted. */
 export function withAnyPattern(
   draft: Draft,
@@ -351,6 +358,6 @@ export function withAnyPattern(
   }
   const [first, ...rest] = allow.length === 0 ? ALL : allow.flatMap((lifted) => BEYOND[lifted] ?? []);
   if (first === undefined || seed % 4 === 0) return draft;
-  const fixed = allow.length === 0 && ((seed % 16 === 1 && transfer) || (seed % 48 === 3 && racingTokens));
+  const fixed = allow.length === 0 && fixedPatternOf(seed);
   return withPattern(draft, { choose: () => fixed || pick(random, first, ...rest), faultsMax }, random);
 }

@@ -17,6 +17,7 @@ import {
 import { withPromises, promisesFor } from "../../../model/locks/lock-promises.ts";
 import type { Renewal } from "../../../model/locks/renewal.ts";
 import { type Fault, faultDurationMs, type PlannedFault } from "../../../model/faults/fault.ts";
+import { keepsTokenOrder } from "../../../model/faults/quorum-tokens.ts";
 import type { Trigger } from "../../../model/faults/trigger.ts";
 import {
   DEFAULT_SETTINGS,
@@ -26,7 +27,7 @@ import {
   type Persistence,
 } from "../../../model/plan/lab-settings.ts";
 import { PROBE } from "../../../model/plan/promises.ts";
-import { readsClocks, type RunPlan } from "../../../model/plan/run-plan.ts";
+import { readsClocks, type RunPlan, usesFallback } from "../../../model/plan/run-plan.ts";
 import { firstOutside } from "../../../model/plan/envelope.ts";
 import { ERROR_REPLIES } from "../../../model/plan/plan-schema.ts";
 import type { Severity } from "../../../model/severity.ts";
@@ -131,7 +132,7 @@ function isLongRun(stream: RandomStream, { strategy, allow, faultsMax, leaseMs }
 function longRunSchedule(stream: RandomStream, seed: string, options: GeneratorOptions): RunPlan {
   const draft = longRunDraft(stream.fork("service"), options);
   const plan = { ...frameOf(draft.settings, seed, options), ...draft };
-  return withPromises(withinEnvelope(plan, options.allow));
+  return withPromises(withTokenSource(withinEnvelope(plan, options.allow)));
 }
 
 /** The parts of a plan that are not generated. */
@@ -185,7 +186,19 @@ export function planFrom(
   };
   const within = withinEnvelope(readsClocks(plan) ? withClockGains(plan) : plan, allow);
   const variesUsage = strategy === COORDINATOR.name && leaseMs === undefined && asProcedures !== true;
-  return withPromises(variesUsage ? withinEnvelope(withVariedUsage(within, allow), allow) : within);
+  return withPromises(
+    withTokenSource(variesUsage ? withinEnvelope(withVariedUsage(within, allow), allow) : within),
+  );
+}
+
+/** If the coordinator can draw its own tokens and they must grow, half of its schedules do so, besides those of a pattern. */
+function withTokenSource(plan: RunPlan): RunPlan {
+  const { settings, workers } = plan;
+  const hasOtherNeeds = workers.some(({ client }) => (client?.tokenFault ?? client?.entry) !== undefined);
+  const isPossible = readsClocks(plan) && !usesFallback(plan) && !hasOtherNeeds && keepsTokenOrder(plan);
+  if (!isPossible) return { ...plan, settings: { ...settings, tokenSource: "counter" } };
+  if (RandomStream.fromSeed(plan.seed).fork("token source").boolean()) return plan;
+  return { ...plan, settings: { ...settings, fencing: true, tokenSource: "quorum" } };
 }
 
 /** The coordinator withstands most gains, so half of the steps back and slow clocks go the other way. */

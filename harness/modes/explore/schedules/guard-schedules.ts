@@ -8,6 +8,7 @@ import { RandomStream } from "../../../model/random-stream.ts";
 import { ordinaryClocks, ordinaryContest } from "../patterns/deployment-patterns.ts";
 import { clockGain, unequalTtls } from "../patterns/guard-patterns.ts";
 import { pick, withPattern } from "../patterns/pattern.ts";
+import { rotatingQuorums } from "../patterns/token-pattern.ts";
 import { draw } from "./draw.ts";
 import { type GeneratorOptions, planFrom, randomDraftOf } from "./generate-schedule.ts";
 
@@ -27,7 +28,16 @@ export function guardSchedule(number: number, options: GeneratorOptions): RunPla
   const random = RandomStream.fromSeed(options.seed).fork(`guard schedule ${number}`);
   const draft = draw(randomDraftOf(options, true), random.uint32() | 0);
   const choose = () =>
-    pick(random, ordinaryContest, ordinaryContest, ordinaryContest, ordinaryClocks, clockGain, unequalTtls);
+    pick(
+      random,
+      ordinaryContest,
+      ordinaryContest,
+      ordinaryContest,
+      ordinaryClocks,
+      clockGain,
+      unequalTtls,
+      rotatingQuorums,
+    );
   const isRandom = random.below(RANDOM_ODDS) === 0;
   const shaped = isRandom ? draft : withPattern(draft, { choose, faultsMax: options.faultsMax }, random);
   return planFrom(shaped, `${options.seed}/guard-${number}`, { ...options, asProcedures: true });

@@ -6,6 +6,7 @@ import type { EventOf } from "../../../model/history/event.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
 import { isGuardKey } from "../../../evidence/keys/guard-silences.ts";
 import type { History } from "../../../model/history/history.ts";
+import { acquiresOf } from "../../../evidence/leases/calls.ts";
 import { holdsByValue } from "../../../evidence/leases/holds.ts";
 import { keyLives } from "../../../evidence/keys/key-lives.ts";
 import { transfersOf } from "../../../evidence/leases/transfers.ts";
@@ -95,7 +96,23 @@ export function* waits(client: Client): Generator<Breach> {
 /** The latest time at which the attempt or resume that wrote a key is decided. */
 function decidedByMs(write: EventOf<"key-set">, history: History): number {
   const isResume = transfersOf(history).has(replacedBy(write, history) ?? "");
-  return write.atMs + (isResume ? RESUME_TIMEOUT_COUNT : 1) * history.header.nodeTimeoutMs * SKEW_MAX;
+  const { nodeTimeoutMs, waitsAfterClockGain, hasOneTokenSequence } = history.header;
+  const roundEndMs = write.atMs + (isResume ? RESUME_TIMEOUT_COUNT : 1) * nodeTimeoutMs * SKEW_MAX;
+  // An attempt goes on after its round, if it waits for a late vote or draws a token from the nodes.
+  const mayGoOn = waitsAfterClockGain === true || hasOneTokenSequence === true;
+  return mayGoOn ? Math.max(roundEndMs, givenUpAtMs(write, history)) : roundEndMs;
+}
+
+/** The first sign that the attempt is over: its value is deleted somewhere, or all calls that it may belong to have ended. */
+function givenUpAtMs({ value, resource, atMs }: EventOf<"key-set">, history: History): number {
+  const deleted = eventsOf(history, "key-deleted").find(
+    (one) => one.cause === "command" && one.value === value,
+  );
+  const owners = ownersOf(history, value);
+  const calls = acquiresOf(history).filter(
+    (call) => call.resource === resource && owners.includes(call.worker) && call.invoked.atMs <= atMs,
+  );
+  return Math.min(deleted?.atMs ?? Infinity, Math.max(...calls.map(returnMsOf)));
 }
 
 /** Once a value is released or its attempt has failed, the client must delete it from every node that it can reach. */

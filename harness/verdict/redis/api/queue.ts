@@ -26,12 +26,15 @@ const TURN_MS = 30;
 
 /**
  * The acquires that must keep the order of the local queue. There are none if the worker uses a compatibility entry,
- * where each caller has its own coordinator. There are also none if a pause, a token fault or a resume may change the
- * order.
+ * where each caller has its own coordinator. There are also none if a pause or a resume may change the order, or if a
+ * waiter may fail for a reason of its own: its token, or a clock's gain that is too long for it.
  */
-function queuedCalls({ pauses, worker, history }: Client): readonly AcquireCall[] {
+function queuedCalls({ pauses, worker, history, plan }: Client): readonly AcquireCall[] {
   const { entry, tokenFault, receives } = worker.client ?? {};
-  const isOrdered = pauses.length === 0 && (entry ?? tokenFault) === undefined && receives !== "resume";
+  const { waitsAfterClockGain, hasOneTokenSequence } = history.header;
+  const mayLackToken = tokenFault !== undefined || (hasOneTokenSequence === true && plan.faults.length > 0);
+  const mayFailAlone = mayLackToken || waitsAfterClockGain === true;
+  const isOrdered = pauses.length === 0 && entry === undefined && !mayFailAlone && receives !== "resume";
   return isOrdered ? acquiresOf(history).filter((call) => call.worker === worker.id) : [];
 }
 

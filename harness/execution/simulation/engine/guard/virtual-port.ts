@@ -25,7 +25,7 @@ import {
   start,
 } from "../../../../../src/internal.ts";
 import { SECOND_MS } from "../../../../model/time-units.ts";
-import { admit, recordPromotion } from "../../redis/guard-scripts.ts";
+import { admit, count, recordPromotion } from "../../redis/guard-scripts.ts";
 import type { GuardedServer } from "../../redis/simulated-node.ts";
 import type { ProcessClock } from "../process/virtual-process.ts";
 import { DISCONNECTED, ErrorReply, Question } from "./question.ts";
@@ -94,11 +94,18 @@ export class VirtualPort implements ServerPort, SetupPort {
     return this.ask("get", check, server);
   }
 
+  count({ terms, floor, by }: Parameters<ServerPort["count"]>[0]): Future<number | NodeReply> {
+    return this.ask("set", ({ keys, refusal }) => {
+      const refused = refusal(terms);
+      return refused === undefined ? count(keys, floor, by) : replyFromWire("acquire", refused);
+    });
+  }
+
   readEvictions(server: Server, withPolicy: boolean): ReturnType<ServerPort["readEvictions"]> {
     return this.ask(
       "info",
-      ({ evictedCount: count, evictionPolicy: policy }) => ({
-        count,
+      ({ evictedCount, evictionPolicy: policy }) => ({
+        count: evictedCount,
         memory: withPolicy ? { policy } : undefined,
       }),
       server,

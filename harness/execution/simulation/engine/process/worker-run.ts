@@ -20,6 +20,8 @@ type DeadlineMoved = Extract<EventBody, { readonly kind: "deadline-moved" }>;
 
 export interface WorkerContext extends ProcedureContext {
   readonly calls: StrategyCalls;
+  /** The lock draws its tokens from its own nodes. */
+  readonly hasQuorumTokens: boolean;
   /** Records an event at the current time. */
   readonly record: (event: WorkerEvent | DeadlineMoved) => void;
   write(request: WriteRequest, settle: (accepted: boolean) => void): void;
@@ -160,7 +162,8 @@ class WorkerRun {
     const state = this.#state;
     const misuse = state.ttlMisuse(ttlMs);
     if (misuse !== undefined) return misuse;
-    const request = { resource, ttlMs, waitMs, tokenSource: fencing ? VIRTUAL_COUNTER : undefined };
+    const source = this.#context.hasQuorumTokens || VIRTUAL_COUNTER;
+    const request = { resource, ttlMs, waitMs, tokenSource: fencing ? source : undefined };
     const before = state.current;
     startProcedure(this.#context.calls.acquire(request), this.#context, (outcome) => {
       if (outcome.kind !== "failed") this.#watch(outcome.lease, hold);
