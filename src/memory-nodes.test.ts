@@ -54,3 +54,15 @@ describe("createMemoryNodes", () => {
     expect(await caught(Promise.resolve().then(making))).toMatchObject({ code: "misuse" });
   });
 });
+
+test("fencing: true gives growing tokens, also to another coordinator", async () => {
+  const nodes = createMemoryNodes(3);
+  await using one = new Redlock(nodes);
+  await using other = new Redlock(nodes);
+  const draw = (redlock: Redlock) =>
+    redlock.using("a", 1000, { fencing: true }, (_, lock) => lock.fencingToken);
+
+  const first = await draw(one);
+
+  expect(await draw(other)).toBeGreaterThan(first!);
+});
