@@ -210,7 +210,7 @@ const countersOnTheNodes = defineScenario({
     {
       name: "forgetful-quorum",
       summary:
-        "With the tokens of our coordinator, C answers only after its quarantine, and then goes on from the clocks.",
+        "With our coordinator's fencing: true, C does not vote during its quarantine. Its counter then restarts above all earlier tokens.",
       strategy: COORDINATOR.name,
       settings: { tokenSource: "quorum", restartGuard: true },
       expect: {},

@@ -66,3 +66,9 @@ test("fencing: true gives growing tokens, also to another coordinator", async ()
 
   expect(await draw(other)).toBeGreaterThan(first!);
 });
+
+test("fencing: false gives no token", async () => {
+  await using redlock = new Redlock(createMemoryNodes(1));
+
+  expect((await redlock.acquire("a", 1000, { fencing: false })).fencingToken).toBeUndefined();
+});

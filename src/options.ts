@@ -266,7 +266,7 @@ export interface AcquireOptions {
   /** Time during which retries may start, in milliseconds; default 0, for one attempt. */
   readonly waitMs?: number;
   /** `true` for a fencing token from the lock's own nodes, or another source of tokens. Without it the lock has no token. */
-  readonly fencing?: true | TokenSource;
+  readonly fencing?: boolean | TokenSource;
   /** Aborts the wait, and undoes an attempt in progress. */
   readonly signal?: AbortSignal;
   /** Names the holder in `inspect` and in `contended` errors, such as host and job; 1 to 200 characters. */
@@ -277,7 +277,7 @@ export interface AcquireOptions {
 export type TryAcquireOptions = Omit<AcquireOptions, "waitMs">;
 
 /** Options of an acquire whose lock has a fencing token. */
-export type FencedAcquireOptions = AcquireOptions & Required<Pick<AcquireOptions, "fencing">>;
+export type FencedAcquireOptions = AcquireOptions & { readonly fencing: true | TokenSource };
 
 /** Options of `keepAlive`. */
 export interface KeepAliveOptions {
@@ -311,7 +311,7 @@ export function assertAcquireOptions(options: AcquireOptions): void {
   assertSignal(options.signal);
   assertLabel(options.label);
   const fencing: unknown = options.fencing;
-  if (fencing === undefined || fencing === true) return;
+  if (fencing === undefined || typeof fencing === "boolean") return;
   if (
     typeof fencing !== "object" ||
     fencing === null ||
@@ -319,7 +319,7 @@ export function assertAcquireOptions(options: AcquireOptions): void {
     typeof fencing.next !== "function"
   ) {
     throw misuse(
-      "fencing must be true, or a token source: an object with next(resource) that resolves to a bigint",
+      "fencing must be true, false or a token source: an object with next(resource) that resolves to a bigint",
     );
   }
 }

@@ -74,7 +74,7 @@ import { HoldingBodies, type LockBody, useLock } from "./using.ts";
 const READY_MARGIN_MS = 10_000;
 
 const TOKENS_NEED_GUARD =
-  'fencing: true needs the restart guard, because a node that has lost its counter must not answer. Remove restartGuard: "off", or pass another token source';
+  'fencing: true needs the restart guard, because a restarted node could otherwise repeat a token. Remove restartGuard: "off". In tests, use restartGuard: { firstUse: "trust" } or createMemoryNodes()';
 
 type Call = Pick<AcquireRequest, "ttlMs" | "skipsPause"> & { readonly options: AcquireOptions };
 
@@ -328,7 +328,7 @@ export class Redlock implements AsyncDisposable {
       return await holding.enter(body, {
         resources,
         failIfLost,
-        wantsToken: acquiring.fencing !== undefined,
+        wantsToken: Boolean(acquiring.fencing),
       });
     }
     const lock = await this.acquire(resources, ttlMs, acquiring);
@@ -471,7 +471,7 @@ export class Redlock implements AsyncDisposable {
       ttlMs,
       waitMs,
       skipsPause,
-      tokenSource: fencing,
+      tokenSource: fencing === false ? undefined : fencing,
       label,
       releases,
       onAttempt,

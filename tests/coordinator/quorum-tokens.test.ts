@@ -130,11 +130,11 @@ describe("misuse, at once and with the reason:", () => {
   test("with scripts turned off", async () => {
     const nodes = createNodes([(await startServer()).url], { scripts: "never" });
 
-    expect(await refusalOf(openClient(nodes, TRUST))).toMatchObject(misuse("needs scripts"));
+    expect(await refusalOf(openClient(nodes, TRUST))).toMatchObject(misuse("without Lua scripts"));
   });
 
   test.each([
-    ["scripts", ["~*", "-eval"], "needs scripts"],
+    ["scripts", ["~*", "-eval"], "without Lua scripts"],
     ["the counter's key", ["~orders", "~redlock:[^t]*"], `the key ${KEY}`],
   ])("if the ACL denies %s", async (_, rules, reason) => {
     const server = await startServer();
@@ -154,4 +154,31 @@ test.each(["text", "9007199254740991", "nan"])("a counter that holds %s gives no
 
   await expect(acquiring).rejects.toThrow(`${KEY} holds no number below 2^53`);
   expect(await server.ask("GET", KEY)).toBe(value);
+});
+
+test("a node that has lost its counter unnoticed does not make a token fall", async () => {
+  const servers = await startServers(3);
+  const client = openClient(urlsOf(servers), TRUST);
+  const before = await draw(client);
+  await catchUp(client);
+  await servers[0]!.kill();
+  await servers[1]!.ask("DEL", KEY);
+  await servers[2]!.ask("SET", KEY, String(before - 100n));
+
+  expect(await draw(client)).toBeGreaterThan(before);
+});
+
+test("draws go on while TIME is denied under load", async () => {
+  const server = await startServer();
+  const client = openClient([server.url], TRUST);
+  await draw(client);
+  const lane = async (name: string) => {
+    for (let count = 0; count < 30; count++) await client.using(name, 10_000, { fencing: true }, () => {});
+  };
+
+  const lanes = Array.from({ length: 40 }, (_, index) => lane(`job ${index}`));
+
+  await expect(
+    Promise.all([...lanes, server.ask("ACL", "SETUSER", "default", "-time")]),
+  ).resolves.toBeDefined();
 });

@@ -5,7 +5,7 @@
  * Suppose that A, B and C have voted, with the counts 40, 40 and 45. Each step answers one way in which counters fail.
  *
  * 1. *A node may have lost its counter.* It then gave no vote for one maximum TTL. So its old counts are below the *floor*,
- *    which follows the median of the clocks. If 45 lags that floor by half a maximum TTL, the nodes count again from the floor.
+ *    which follows the median of the clocks. If any count lags that floor, the nodes count again from the floor.
  * 2. *Two draws may meet.* The token is the highest count plus the number of the node that gave it, here 45 + 2.
  *    A node gives each count once, so no other draw gets that token.
  * 3. *The counters differ.* The next holder may hear only A, D and E. So a quorum is raised to 45 first.
@@ -17,7 +17,6 @@ import type { AcquireCommand, Count, Draw, ExtendCommand } from "../../ports/com
 import type { Procedure } from "../../ports/effect.ts";
 import { askForVotes, awaitVotes } from "../asking.ts";
 import { type IssuedToken, now } from "../effects.ts";
-import { quarantineMsOf } from "../guard/guard-record.ts";
 import { Round } from "../round.ts";
 import { type Rules, tally, type Tally } from "../rules.ts";
 import { quorumTimeoutMs } from "../timeouts.ts";
@@ -26,8 +25,10 @@ import { floorAt } from "./token-scale.ts";
 /** The draw of a lock's first round, for which no clock has been read yet. */
 export const NEXT_COUNT: Draw = { floor: 0, takesCount: true };
 
-/** The share of the maximum TTL by which a token may lag the clocks. The rest allows for clocks that differ. */
+/** The share of the maximum TTL by which a count may lag the clocks. The rest allows for clocks that differ. */
 const LAG_SHARE = 1 / 2;
+/** Counts that started from an earlier draw's floor may lag by only this much. A quarantine can have been shorter than it should. */
+const FIRST_LAG_MAX_MS = 1000;
 /** One recount is enough, unless a clock jumps just then. */
 const RECOUNTS_MAX = 2;
 
@@ -44,14 +45,14 @@ export interface WonLock {
 type Answer = Count & { readonly node: string };
 
 interface Counted {
-  readonly best: Answer;
   readonly answers: readonly Answer[];
   readonly floor: number;
 }
 
 /** Draws one token for all resources of the lock. */
 export function* drawQuorumToken(won: WonLock, rules: Rules): Procedure<IssuedToken> {
-  const lagMaxMs = rules.guard === undefined ? 0 : LAG_SHARE * quarantineMsOf(rules.guard);
+  const { longestLifetimeMs = 0, otherLifetimeMs = Infinity } = rules.guard ?? {};
+  const lagMaxMs = LAG_SHARE * Math.min(longestLifetimeMs, otherLifetimeMs);
   let { round } = won;
   for (let recountCount = 0; ; recountCount++) {
     const answers = answersIn(round, won, rules);
@@ -59,21 +60,24 @@ export function* drawQuorumToken(won: WonLock, rules: Rules): Procedure<IssuedTo
     const clocks = medianClocks(answers);
     if (clocks === undefined) return failure(NO_CLOCKS, round);
     const { lowMs, highMs } = clocks;
-    if (highMs - lowMs >= lagMaxMs) return failure(clocksDiffer(highMs - lowMs), round);
+    if (highMs - lowMs >= lagMaxMs) return failure(clocksDiffer(highMs - lowMs, lagMaxMs), round);
 
-    const best = answers.reduce((left, right) => (right.count > left.count ? right : left));
+    const lagMs = recountCount === 0 ? Math.min(lagMaxMs, FIRST_LAG_MAX_MS) : lagMaxMs;
     const sinceReadingMs = (yield* now()) - round.startedAtMs;
-    const isRecent = best.count + round.nodeCount > floorAt(highMs + sinceReadingMs - lagMaxMs);
+    const oldestCount = floorAt(highMs + sinceReadingMs - lagMs) - round.nodeCount;
+    const floor = floorAt(lowMs);
+    const isRecent = answers.every(({ count }) => count > oldestCount);
     if (isRecent) {
-      return yield* confirm({ best, answers, floor: floorAt(lowMs) }, won, rules);
+      return yield* confirm({ answers, floor }, won, rules);
     }
     if (recountCount === RECOUNTS_MAX) return failure(TOO_SLOW, round);
-    round = yield* ask({ floor: floorAt(lowMs), takesCount: true }, won, rules);
+    round = yield* ask({ floor, takesCount: true }, won, rules);
   }
 }
 
 /** Turns the best answer into a token, once a quorum has at least its count. */
-function* confirm({ best, answers, floor }: Counted, won: WonLock, rules: Rules): Procedure<IssuedToken> {
+function* confirm({ answers, floor }: Counted, won: WonLock, rules: Rules): Procedure<IssuedToken> {
+  const best = answers.reduce((left, right) => (right.count > left.count ? right : left));
   const nodeNumber = rules.nodeNames.toSorted().indexOf(best.node);
   const drawn = { kind: "drawn", token: BigInt(best.count + nodeNumber) } as const;
   const agreeing = answers.filter(({ count }) => count === best.count);
@@ -130,10 +134,10 @@ const NO_CLOCKS = "no node shows its clock. Grant this user +time";
 const TOO_FEW = "too few nodes confirmed the token";
 const TOO_SLOW = "the nodes answer too slowly for this maximum TTL, or their clocks keep jumping";
 
-function clocksDiffer(byMs: number): string {
+function clocksDiffer(byMs: number, limitMs: number): string {
   return (
-    `the server's clock and this machine's differ by ${String(Math.round(byMs))} ms, and no third clock shows which is right. ` +
-    "Synchronise them to well within half the maximum TTL"
+    `with one server, fencing: true needs that server's clock and this process's to agree within ${String(limitMs)} ms, but they ` +
+    `differ by ${String(Math.round(byMs))} ms. Synchronise the clocks. If a test mocks Date, use createMemoryNodes()`
   );
 }
 

@@ -28,9 +28,6 @@ import { SetupReader } from "./setup-reader.ts";
 /** Clocks differ by milliseconds, and are corrected in small steps. An acquire waits for those without a word. */
 const REPORTED_GAIN_MS = 1000;
 
-const NO_COUNTER =
-  "fencing: true needs the restart guard on the server, which needs scripts, a run_id in INFO and the keys redlock:*";
-
 /** The nodes of one coordinator share their claims, and so find each other's clocks. */
 const clocksByList = new WeakMap<ServerClaims, Set<ServerClock>>();
 
@@ -122,7 +119,8 @@ export class NodeGuard {
   /** The reply to a fenced command, if the server cannot keep a counter of tokens. */
   whyNoCounter(connection: ServerConnection): NodeReply | undefined {
     if (this.#runsOnServer(connection)) return undefined;
-    return { kind: "unknown", cause: NO_COUNTER, mayHaveRun: false, isFinal: true };
+    const cause = `it cannot issue fencing tokens without ${lackOf(connection)}`;
+    return { kind: "unknown", cause, mayHaveRun: false, isFinal: true };
   }
 
   noteHandshake(): void {
@@ -245,4 +243,10 @@ export class NodeGuard {
     }
     return { kind: "put-off", cause: `it ${cause}`, redials: other.isOpen };
   }
+}
+
+/** What keeps the guard from running on a server. */
+function lackOf({ runId, whyNoGuardKeys }: ServerConnection): string {
+  if (runId === undefined) return "a run_id in INFO";
+  return whyNoGuardKeys === undefined ? "Lua scripts (+eval)" : "the keys redlock:*";
 }

@@ -103,11 +103,12 @@ export class ServerReader implements ServerPort {
 
   /** A server that denies `TIME` shows its clock in `INFO` too, since Redis 6.2. The way that works is tried first. */
   *#readEitherClock(): Steps<ClockReading | undefined> {
-    const reading = yield* this.#askClock();
+    const isInInfo = this.#readsClockInInfo;
+    const reading = yield* this.#askClock(isInInfo);
     if (reading !== undefined) return reading;
-    this.#readsClockInInfo = !this.#readsClockInInfo;
-    const other = yield* this.#askClock();
+    const other = yield* this.#askClock(!isInInfo);
     if (other === undefined) this.#line.warnOfRisk(TIME_DENIED);
+    else this.#readsClockInInfo = !isInInfo;
     return other;
   }
 
@@ -115,11 +116,11 @@ export class ServerReader implements ServerPort {
    * Of the client's two clocks, the wall clock is read later at the question, and earlier at the reply. A pause between
    * them can then never look like a frozen process.
    */
-  #askClock(): Future<ClockReading | undefined> {
+  #askClock(isInInfo: boolean): Future<ClockReading | undefined> {
     const askedAtMs = systemClock.machineMs();
     const askedWallMs = Date.now() - askedAtMs;
     const { time, serverInfo } = this.#commands;
-    return askBehind(this.#line, { commands: this.#readsClockInInfo ? serverInfo : time }, ([answer]) => {
+    return askBehind(this.#line, { commands: isInInfo ? serverInfo : time }, ([answer]) => {
       const wallMs = Date.now();
       const answeredAtMs = systemClock.machineMs();
       const serverMs = timeMsFrom(answer);
