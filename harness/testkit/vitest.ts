@@ -52,6 +52,7 @@ export {
   type Cluster,
   type ClusterOptions,
   type ProxiedServer,
+  type SectionLine,
   type Service,
   useCluster,
 } from "./vitest/use-cluster.ts";

@@ -43,14 +43,13 @@
  *
  * A run that has proved a bug goes on to step 4 once `--duration` is over (faults/proof-watch.ts).
  *
- * This file drives those steps, and cleans up afterwards. watching/event-log.ts collects the events, and
+ * This file drives those steps, and cleans up afterwards. watching/service-watch.ts keeps the record, and
  * judging/reasons.ts says why a run could not start or finish.
  */
 import { channel } from "node:diagnostics_channel";
 import { listText } from "../../model/list-text.ts";
 import { countText } from "../../model/number-text.ts";
 import { timeText } from "../../model/time-text.ts";
-import { median } from "../../model/quantile.ts";
 import type { Backend } from "../../execution/backends/backend.ts";
 import { LiveCluster } from "../../execution/backends/real/live/live-cluster.ts";
 import type { RunEvaluation } from "../../verdict/check-run.ts";
@@ -61,20 +60,18 @@ import { ServerSet } from "../../execution/infra/server-set.ts";
 import { addressesInVariables } from "../../execution/infra/variable-servers.ts";
 import type { MeasuredStalls } from "../../execution/infra/stalls/stall-watch.ts";
 import { InfrastructureError, InterruptedError } from "../../model/errors.ts";
-import { FAULTS_MAX } from "../../model/plan/plan-schema.ts";
-import type { RunPlan } from "../../model/plan/run-plan.ts";
-import { SETTINGS_SCHEMA } from "../../model/plan/settings-schema.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import type { ClientCommand } from "../../execution/systems/system.ts";
 import type { AimParts } from "./faults/aim.ts";
 import { keepCalm } from "./faults/calm.ts";
 import { afterEarlyExpiry } from "./judging/caveats.ts";
-import { Commands } from "./watching/commands.ts";
+import type { Commands } from "./watching/commands.ts";
 import { EarlyExpiry } from "./faults/early-expiry.ts";
 import { affects, backOffMs } from "./watching/fault-period.ts";
-import { Injections } from "./faults/injections.ts";
-import { BugProvedError, IncompleteRunError, Instances, type ServiceOptions } from "./watching/instances.ts";
-import { isGranted, type TimedEvent, ttlOf } from "./watching/leases.ts";
+import type { Injections } from "./faults/injections.ts";
+import { Instances, type ServiceOptions } from "./watching/instances.ts";
+import { BugProvedError, IncompleteRunError } from "./watching/processes.ts";
+import { isGranted, type TimedEvent } from "./watching/leases.ts";
 import { JobQueue } from "./judging/job-queue.ts";
 import { Mismatches } from "./judging/mismatches.ts";
 import { Nemesis } from "./faults/nemesis.ts";
@@ -85,10 +82,9 @@ import { watchForProof } from "./faults/proof-watch.ts";
 import { ReleasePauses } from "./faults/release-pause.ts";
 import { awaitRecovery } from "./faults/recovery.ts";
 import { type Rerun, skippedExperiments, skippedNote } from "./judging/skipped.ts";
-import { LISTING_MS, LockChoice } from "./watching/lock-choice.ts";
-import { NotificationWatch } from "./watching/notifications.ts";
+import { LISTING_MS, type LockChoice } from "./watching/lock-choice.ts";
 import { evaluateChaos, provesBug } from "./judging/verdict.ts";
-import { EventLog } from "./watching/event-log.ts";
+import { ServiceWatch } from "./watching/service-watch.ts";
 import { Reasons } from "./judging/reasons.ts";
 import { runVerify } from "./judging/verify.ts";
 
@@ -121,8 +117,6 @@ const CALM_KEY_EVENTS_MAX = 2 * KEY_EVENTS_MAX;
 /** Judging a longer record during a fault would hold up the lab for too long. */
 const WATCHED_KEY_EVENTS_MAX = 10_000;
 const INTERRUPTED = "The run was interrupted.";
-/** If the wall clock was stepped by this much during the run, the times in the service's lines are not used. */
-const CLOCK_STEP_MS = 1.5;
 /** A service may take this long to give up on its connection and shut down. */
 const EXIT_DELAY_MS = 5000;
 /** An instance that has sent nothing this long after the first lock misses faults, which the user should know. */
@@ -194,13 +188,11 @@ class ChaosRun {
   readonly #aimParts: AimParts;
   readonly #commands: Commands;
   readonly #choice: LockChoice;
-  readonly #notifications: NotificationWatch;
+  readonly #watch: ServiceWatch;
   readonly #queue = new JobQueue((sentence) => this.#progress.say(sentence));
-  readonly #log: EventLog;
   readonly #reasons: Reasons;
   readonly #notes: string[] = [];
   readonly #gaps: string[] = [];
-  readonly #epochMs: number;
   #calmFromMs: number | undefined;
   #hasEndedEarly = false;
   #isInterrupted = false;
@@ -208,33 +200,34 @@ class ChaosRun {
   constructor(request: ChaosRequest, cluster: LiveCluster, closers: Closers) {
     this.#request = request;
     this.#cluster = cluster;
-    this.#commands = new Commands(request.settings.lockKey);
-    this.#choice = new LockChoice(request.settings.lockKey, this.#commands.leases);
-    this.#notifications = new NotificationWatch(cluster);
-    closers.add(() => this.#notifications.close());
     this.#instances = new Instances(cluster, {
       ...request,
+      nowMs: () => cluster.clock.nowMs(),
       progress: this.#progress,
       refusal: () => this.#refusal(),
       followsFault: (id, bornMs) => this.#followsFault(id, bornMs),
       onEnd: (worker) => this.record({ kind: "worker-finished", worker, atMs: cluster.clock.nowMs() }),
     });
     closers.add(() => this.#instances.close());
+    const { lockKey, seed } = request.settings;
+    const backend = request.backend.name;
+    this.#watch = new ServiceWatch({ cluster, instances: this.#instances, lockKey, backend, seed });
+    closers.add(() => this.#watch.close());
+    this.#commands = this.#watch.commands;
+    this.#choice = this.#watch.choice;
+    this.#injections = this.#watch.injections;
     this.mismatches = new Mismatches({
       setup: request.settings,
       hasLocked: () => this.#hasLocked(),
       say: (sentence) => this.#progress.say(sentence),
     });
     closers.add(() => this.mismatches.close());
-    this.#epochMs = this.#readEpoch();
     const { leases, pace } = this.#commands;
     const parts = { instances: this.#instances, leases, nowMs: () => cluster.clock.nowMs() };
     this.#aimParts = parts;
-    this.#injections = new Injections({ ...parts, cluster, pace });
     const shared = { ...parts, cluster, settings: request.settings, injections: this.#injections };
     const record = (event: TimedEvent): void => this.record(event);
     const [commands, { periods }] = [this.#commands, this.#injections];
-    this.#log = new EventLog({ workers: cluster.instances, commands, injections: this.#injections });
     this.#reasons = this.#createReasons();
     this.#expiry = new EarlyExpiry({ ...shared, commands, periods, record });
     this.#releasePauses = new ReleasePauses({ ...shared, commands });
@@ -274,10 +267,8 @@ class ChaosRun {
 
   record(event: TimedEvent): void {
     this.#expiry.noteEvent(event);
-    this.#commands.pace.noteEvent(event);
     this.quarantines.note(event);
-    this.#choice.note(event);
-    this.#log.record(event);
+    this.#watch.record(event);
   }
 
   async execute(): Promise<ChaosOutcome> {
@@ -290,11 +281,11 @@ class ChaosRun {
       await this.#noteEarlyEnd(cause);
     }
     await this.#instances.stop();
-    await this.#notifications.look();
+    await this.#watch.notifications.look();
     await this.#cluster.finish();
     const refusal = this.#refusal() ?? (this.#hasCrashed() ? undefined : this.#choice.question());
     if (refusal !== undefined) throw refusal;
-    const stalled = await stalls.finish(clock, this.#log.events);
+    const stalled = await stalls.finish(clock, this.#watch.events);
     const outcome = this.#evaluate(await this.#verify(), stalled);
     if (this.#isInterrupted && outcome.outcome !== "violated") throw new InterruptedError(INTERRUPTED);
     return outcome;
@@ -303,7 +294,7 @@ class ChaosRun {
   #refusal(): Error | undefined {
     const waitMs = this.#injections.periods.length === 0 ? LISTING_MS : 0;
     const question = this.#choice.questionAfter(waitMs, this.#cluster.clock.nowMs());
-    return this.#cluster.refusal.error ?? this.#notifications.refusal ?? question;
+    return this.#cluster.refusal.error ?? this.#watch.notifications.refusal ?? question;
   }
 
   /** @throws UsageError unless the lab knows the lock. A named key may still appear later, beside another. */
@@ -420,7 +411,7 @@ class ChaosRun {
     const { stalls, clock } = this.#cluster;
     // `--verify` has not run yet. If it fails later, the run fails whatever this record shows.
     const verified = this.#request.settings.verify === undefined ? undefined : VALID;
-    return withRestartsEnded(this.#recordOf(verified, await stalls.soFar(clock, this.#log.events)));
+    return withRestartsEnded(this.#recordOf(verified, await stalls.soFar(clock, this.#watch.events)));
   }
 
   /**
@@ -428,7 +419,7 @@ class ChaosRun {
    * instance may notice it only at its next command, when its lease ends, or when it reconnects.
    */
   #followsFault(id: string, bornMs: number): boolean {
-    const sinceMs = this.#cluster.clock.nowMs() - this.#commands.pace.ms - this.#ttlMs() - EXIT_DELAY_MS;
+    const sinceMs = this.#cluster.clock.nowMs() - this.#commands.pace.ms - this.#watch.ttlMs - EXIT_DELAY_MS;
     return this.#injections.periods.some(
       (period) => affects(period, id) && period.toMs >= bornMs && period.toMs + backOffMs(period) >= sinceMs,
     );
@@ -473,7 +464,7 @@ class ChaosRun {
       ...result,
       ...(skipped.length > 0 && { skippedExperiments: skipped }),
       replay: commandWith({}),
-      plan: this.#plan(),
+      plan: this.#watch.plan(),
       summary,
       durationMs: record.endMs,
       notes: [...this.#runNotes(), ...skipped.map(skippedNote), ...notes],
@@ -492,56 +483,24 @@ class ChaosRun {
     return `${countText(leaseCount, "lease")}, ${countText(sections.length, "critical section")} and ${faults}.`;
   }
 
-  /** The record up to now. A section that is still open counts as if its instance had just been stopped. */
-  #recordOf(verified: Verdict | undefined, measured: MeasuredStalls): ChaosRecord {
-    const { events: stalls, ...unwatchedProcesses } = measured;
-    const {
-      scenario,
-      variant,
-      seed,
-      nodes,
-      settings: { quorum, ttlMs },
-    } = this.#plan();
-    const endMs = this.#cluster.clock.nowMs();
-    const unread = this.#choice.whyUnread();
-    const open = this.#instances.openSections().map((section) => ({ ...section, stoppedMs: endMs }));
+  #recordOf(verified: Verdict | undefined, stalls: MeasuredStalls): ChaosRecord {
+    const { ledger } = this.#nemesis;
+    const { image, settings } = this.#request;
+    const watched = this.#watch.recordUntil(this.#cluster.clock.nowMs(), stalls);
     return {
-      ...this.#commands.finish(this.#injections.periods),
-      // If the lab cannot see a named lock, its sections would seem to have none.
-      sections: unread === undefined ? [...this.#instances.logs.flatMap((log) => log.sections), ...open] : [],
+      ...watched,
       verified,
-      stalls,
-      endMs,
-      header: {
-        scenario,
-        variant,
-        seed,
-        nodes,
-        quorum,
-        ttlMs,
-        backend: this.#request.backend.name,
-        workers: this.#cluster.instances,
-        startedAt: new Date(this.#epochMs).toISOString(),
-        ...unwatchedProcesses,
-      },
-      epochMs: Math.abs(this.#readEpoch() - this.#epochMs) < CLOCK_STEP_MS ? this.#epochMs : undefined,
       expiresEarly: this.#expiry.isOn,
-      hasRunOut: this.#nemesis.ledger.firstPartition.kind === "ran-out",
+      hasRunOut: ledger.firstPartition.kind === "ran-out",
       // The lines of a container come through its engine, which may delay them.
-      isRelayed: this.#request.image !== undefined,
-      failOn: this.#request.settings.failOn,
-      accept: this.#request.settings.accept,
-      events: this.#log.events,
-      pauses: this.#nemesis.ledger.pauses,
-      faults: this.#injections.periods,
-      gaps: [...this.#gaps, ...(unread === undefined ? [] : [unread]), ...this.#logProblems()],
+      isRelayed: image !== undefined,
+      failOn: settings.failOn,
+      accept: settings.accept,
+      pauses: ledger.pauses,
+      gaps: [...this.#gaps, ...watched.gaps],
       keysPausedAtRelease: this.#releasePauses.hits.map(({ key }) => key),
       calmFromMs: this.#calmFromMs,
     };
-  }
-
-  #logProblems(): readonly string[] {
-    return this.#instances.logs.flatMap(({ problem }) => problem ?? []);
   }
 
   #runNotes(): readonly string[] {
@@ -560,31 +519,5 @@ class ChaosRun {
         ? [`Faults stopped after ${KEY_EVENTS_MAX} key changes.`]
         : []),
     ];
-  }
-
-  #ttlMs(): number {
-    return median(this.#commands.leases.recent().map(ttlOf)) || 0;
-  }
-
-  #plan(): RunPlan {
-    const { plan } = this.#cluster;
-    const ttlMs = SETTINGS_SCHEMA.shape.ttlMs.catch(plan.settings.ttlMs).parse(this.#ttlMs());
-    return {
-      ...plan,
-      seed: this.#request.settings.seed,
-      settings: { ...plan.settings, ttlMs },
-      faults: this.#injections.faults.slice(0, FAULTS_MAX),
-      // Only a run without a gap gets a `story-ended` event. The plan demands that event, so that a later `check` of an
-      // incomplete run's folder is inconclusive too.
-      demands: { contention: false, events: [{ kind: "story-ended" }] },
-    };
-  }
-
-  /**
-   * The wall-clock time at which the run's clock showed 0. If the lab is preempted between reading the two clocks, the
-   * result is too low. So this takes the highest of three readings.
-   */
-  #readEpoch(): number {
-    return Math.max(...[1, 2, 3].map(() => Date.now() - this.#cluster.clock.nowMs()));
   }
 }

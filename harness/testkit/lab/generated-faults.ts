@@ -12,9 +12,11 @@ export function markedAsGenerated(fault: Fault): Fault {
   return fault;
 }
 
+export const isGenerated = (fault: Fault): boolean => generated.has(fault);
+
 /** @param injected the faults as the test gave them. The plan has copies. */
 export function withoutRequiringGenerated(plan: RunPlan, injected: readonly PlannedFault[]): RunPlan {
-  const optional = injected.filter(({ fault }) => generated.has(fault));
+  const optional = injected.filter(({ fault }) => isGenerated(fault));
   const events = plan.demands.events.filter(({ fault }) => optional.every(({ id }) => id !== fault));
   return { ...plan, demands: { ...plan.demands, events } };
 }

@@ -31,6 +31,7 @@ import {
 import { planInjections, slowLink } from "../lab/fault-functions.ts";
 import { markedAsGenerated } from "../lab/generated-faults.ts";
 import { checkLabOptions, knownBackend, type LabOptions } from "../lab/plan-lab.ts";
+import { clusterFaults } from "./cluster-faults.ts";
 import type { AnyArbitrary } from "./schedules.ts";
 
 /** Uses the names and defaults of `useLab`, so that both accept the same object. */
@@ -41,6 +42,8 @@ export interface FaultOptions {
   readonly backend?: BackendName | Backend | undefined;
   /** The lock under test. Its defences and its TTL decide which faults it must survive. */
   readonly strategy?: string | undefined;
+  /** Generates faults for `cluster.inject`, which aims each at whoever holds the lock. Also pass your lock's `ttlMs`. */
+  readonly cluster?: boolean | undefined;
   readonly nodes?: number | undefined;
   readonly workers?: number | undefined;
   readonly ttlMs?: number | undefined;
@@ -49,6 +52,7 @@ export interface FaultOptions {
   readonly driftFactor?: number | undefined;
 }
 
+const REAL_TTLS_MAX = 1.25;
 /** Enough to draw each kind of fault that breaks one assumption. */
 const SAMPLE_SIZE = 20;
 
@@ -56,8 +60,11 @@ const SAMPLE_SIZE = 20;
  * Generates single faults for `lab.inject`.
  * @throws UsageError for an unknown assumption or backend, or an assumption that the backend cannot break.
  */
-export function faults(options: FaultOptions = {}): AnyArbitrary<Fault> {
+export function faults({ cluster = false, ...given }: FaultOptions = {}): AnyArbitrary<Fault> {
+  const options = cluster ? { ...given, backend: given.backend ?? "local" } : given;
   const { backend = "simulated" } = options;
+  if (cluster && (backend === "simulated" || backend === "external"))
+    throw new UsageError("A cluster runs on the backend local or docker. Remove the option backend.");
   const plan = planOf(options);
   const { ttlMs, persistence, restartGuard: isGuarded } = plan.settings;
   const allow = (options.allow ?? []).map(allowanceOf);
@@ -70,11 +77,13 @@ export function faults(options: FaultOptions = {}): AnyArbitrary<Fault> {
     ttlMs: Math.max(ttlMs, ...plan.workers.map((worker) => worker.ttlMs)),
     persistence,
     isGuarded,
+    // Real time passes on servers, and a fault that outlasts the lease further adds little.
+    ...(backend !== "simulated" && { longestMs: Math.ceil(REAL_TTLS_MAX * ttlMs) }),
   };
-  const all = faultArbitrary(kinds, allow, context)
-    .filter((fault) => allow.includes("drift") || !exceedsDrift(fault, plan))
-    .map(markedAsGenerated);
-  if (backend === "simulated") return all;
+  const all = faultArbitrary(kinds, allow, context).filter(
+    (fault) => allow.includes("drift") || !exceedsDrift(fault, plan),
+  );
+  if (backend === "simulated") return all.map(markedAsGenerated);
 
   const whyNot = refusalsOf(backend, plan);
   // A filter that rejects every fault would never end, and an assumption that no fault breaks would pass untested.
@@ -87,7 +96,8 @@ export function faults(options: FaultOptions = {}): AnyArbitrary<Fault> {
     if (reasons.includes(undefined)) continue;
     throw new UsageError(`This backend cannot run ${what}: ${reasons[0]} Use backend: "simulated".`);
   }
-  return all.filter((fault) => whyNot(fault) === undefined);
+  const possible = all.filter((fault) => whyNot(fault) === undefined);
+  return (cluster ? clusterFaults(possible, context) : possible).map(markedAsGenerated);
 }
 
 /** The fastest node clock that is generated without `allow`. */

@@ -17,6 +17,7 @@ import { timelineText } from "../../report/timeline/timeline.ts";
 import { checkRun, decisiveViolation, evaluateVerdicts } from "../../verdict/check-run.ts";
 import type { History } from "../../model/history/history.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { serviceJudgeOf } from "../cluster/service-verdict.ts";
 import { withSharedCoverage } from "../lab/covered-runs.ts";
 import { withoutHarmlessGrants } from "../lab/harmless-grants.ts";
 import { addedRunsOf, isWorse, runsOf } from "../lab/lab.ts";
@@ -93,6 +94,8 @@ export function evaluateBugs(
   isNot: boolean,
   accept?: readonly string[],
 ): ExpectationResult {
+  const service = serviceJudgeOf(verdict)?.judge({ failOn: "bug", accept });
+  if (service !== undefined) return bugsResultOf(service, isNot);
   const evaluations = withSharedCoverage(runsOf(verdict)).map((run) => evaluateBugsOfRun(run, isNot, accept));
   const added = addedRunsOf(verdict).flatMap(({ run, isUnconfirmed }): readonly ExpectationResult[] => {
     const evaluation = evaluateBugsOfRun(run, isNot, accept);
@@ -100,6 +103,19 @@ export function evaluateBugs(
     return [isUnconfirmed ? { isMet: false, run, reason: reasonOf(run) } : evaluation];
   });
   return decisive([...added, ...evaluations], isNot);
+}
+
+/** A service's history has no calls, so only the time of its next grant can show that it has recovered. */
+export function evaluateRecovery(run: RunResult, isNot: boolean, withinMs: number): ExpectationResult {
+  const recoveryMs = serviceJudgeOf(run)?.recoveryMs;
+  if (recoveryMs === undefined)
+    return { isMet: false, run, reason: "no fault has ended. Inject one, and heal it" };
+  const vacuity = vacuityOf(run);
+  if (recoveryMs < Infinity && vacuity?.kind === "unknown")
+    return { isMet: false, run, reason: `the run is inconclusive: ${vacuity.reason}` };
+  const reason =
+    recoveryMs === Infinity ? "nobody acquired after the last fault" : `it took ${msText(recoveryMs)}`;
+  return { isMet: (recoveryMs < Infinity && recoveryMs <= withinMs) !== isNot, run, reason };
 }
 
 /** One run is enough to show a violation, but a guarantee must hold in every run. Of equal runs, the last is shown. */
@@ -121,7 +137,9 @@ function evaluateRun(requirement: Requirement, run: RunResult, isNot: boolean): 
   if (abort !== undefined) return { isMet: false, run, reason: abort.sentence };
   const required = isNot ? requirement.requiredIfNegated : requirement.required;
   const verdicts =
-    requirement.needsContention === true ? run.checkers.map(requiringContention(run)) : run.checkers;
+    requirement.needsContention === true && run.service === undefined
+      ? run.checkers.map(requiringContention(run))
+      : run.checkers;
   const checked = { ...run, ...evaluateVerdicts(verdicts, expectationsOf(required, run)) };
   const isMatched = checked.outcome === "matched";
   const { limit } = requirement;
@@ -163,6 +181,10 @@ function evaluateBugsOfRun(
         ...given,
         ...checkRun({ history: { header, events }, plan, failOn: "bug", accept, observed }),
       };
+  return bugsResultOf(run, isNot);
+}
+
+function bugsResultOf(run: RunResult, isNot: boolean): ExpectationResult {
   const isMet = isNot ? decisiveViolation(run.checkers) !== undefined : run.outcome === "matched";
   return { isMet, run, reason: run.outcome === "matched" ? "no bug was found" : reasonOf(run) };
 }
@@ -220,9 +242,9 @@ function expectationsOf(required: RequiredVerdicts, { checkers }: RunResult): Ex
  * Whether `replay` fails this run for the matcher's reason. It finds violations, but knows nothing of a matcher's limit.
  * It holds a generated schedule to the lock's promises, whatever the matcher asked.
  */
-export function failsOnReplay({ checkers, plan, header, events, accept }: RunResult): boolean {
+export function failsOnReplay({ checkers, plan, header, events, accept, service }: RunResult): boolean {
   const checker = decisiveViolation(checkers)?.checker;
-  if (checker === undefined || header === undefined) return false;
+  if (checker === undefined || header === undefined || service !== undefined) return false;
   if (plan?.promises === undefined) return true;
   return unexpectedViolations(checkRun({ history: { header, events }, plan, accept })).some(
     (violation) => violation.checker === checker,
@@ -248,7 +270,7 @@ export function failureText(goal: string, { run, reason }: ExpectationResult, re
       "\n",
     ),
     timelineText(run),
-    `Seed ${run.seed}, ${run.backend}. ${replay}`,
+    run.service === undefined ? `Seed ${run.seed}, ${run.backend}. ${replay}` : replay,
   ];
   return masked(parts.filter((part) => part !== "").join("\n\n"));
 }

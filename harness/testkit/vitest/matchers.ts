@@ -21,12 +21,14 @@ import { digestOf, historyDigest } from "../../model/history/digest.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { violationsOf } from "../../verdict/violations.ts";
 import { unrecoveredTimesMs } from "../../verdict/redis/recovery.ts";
+import { serviceJudgeOf } from "../cluster/service-verdict.ts";
 import { runsOf } from "../lab/lab.ts";
 import { withCallSites } from "../../modes/call-sites.ts";
 import { labCommand } from "../../runner/replay-command.ts";
 import {
   evaluate,
   evaluateBugs,
+  evaluateRecovery,
   type ExpectationResult,
   exclusionRunsOf,
   type Requirement,
@@ -58,7 +60,7 @@ export interface LabMatchers {
    * Asserts that no leases overlapped and that no other client could have acquired during one. To detect
    * work after the deadline, which no lock can prevent, use `toViolate("actual")` or `toViolate("stale")`.
    * An acquire that returns after its own deadline passes if its keys are still on a quorum; `toHaveNoBug` reports that bug.
-   * If the lab cannot see those keys, the run is inconclusive.
+   * If the lab cannot see those keys, the run is inconclusive. For a cluster, it asserts that no critical sections overlapped.
    */
   toHoldMutualExclusion: () => void;
   /**
@@ -92,12 +94,18 @@ interface Outcome {
 
 export const LAB_MATCHERS = {
   toHoldMutualExclusion(this: Assertion, received: unknown): Outcome {
+    const goal = "keep mutual exclusion";
+    // A service shows only its critical sections, and not what its lock has promised.
+    if (isOfService(received)) {
+      const required = { actual: "valid", vacuity: "valid" } as const;
+      return outcomeOf(this, received, { goal, required, requiredIfNegated: { actual: "invalid" } });
+    }
     // Whether a rival uses an unprotected lease is a matter of timing, so either violation meets `.not`.
     const hasOverlap = exclusionRunsOf(runFrom(received), ["declared"])
       .flatMap(violationsOf)
       .some(({ checker }) => checker === "declared");
     return outcomeOf(this, received, {
-      goal: "keep mutual exclusion",
+      goal,
       required: { declared: "valid", danger: "valid", vacuity: "valid" },
       requiredIfNegated: hasOverlap ? { declared: "invalid" } : { danger: "invalid" },
       needsContention: true,
@@ -125,12 +133,15 @@ export const LAB_MATCHERS = {
   },
   toRecover(this: Assertion, received: unknown, { withinMs = Infinity } = {}): Outcome {
     requireLimit(withinMs, "toRecover({ withinMs: 2000 })");
+    const goal = Number.isFinite(withinMs) ? `recover within ${withinMs} ms` : "recover";
+    if (isOfService(received))
+      return outcomeFrom(this, goal, evaluateRecovery(runFrom(received), this.isNot === true, withinMs));
     const { header, events } = runsOf(runFrom(received))[0];
     const unrecoveredMs = header === undefined ? [] : unrecoveredTimesMs({ header, events });
     // The checker has a limit of its own. Beside the user's, it only explains a lock that never came back.
     const asksChecker = withinMs === Infinity || unrecoveredMs.some((triedMs) => triedMs > withinMs);
     return outcomeOf(this, received, {
-      goal: Number.isFinite(withinMs) ? `recover within ${withinMs} ms` : "recover",
+      goal,
       required: asksChecker ? { recovery: "valid", vacuity: "valid" } : { vacuity: "valid" },
       requiredIfNegated: asksChecker ? { recovery: "invalid" } : {},
       limit: {
@@ -145,6 +156,10 @@ export const LAB_MATCHERS = {
   },
   toAcquireWithin(this: Assertion, received: unknown, { p99Ms = NaN } = {}): Outcome {
     requireLimit(p99Ms, "toAcquireWithin({ p99Ms: 500 })");
+    if (isOfService(received))
+      throw new UsageError(
+        "A cluster cannot see when your code began to acquire. Time that in your test, or use useLab.",
+      );
     return outcomeOf(this, received, {
       goal: `acquire within ${p99Ms} ms`,
       required: {},
@@ -217,6 +232,8 @@ function runFrom(received: unknown): RunResult {
   if (isRun(received)) return received;
   throw new UsageError("This matcher takes the verdict of a lab: expect(await lab.verdict()).");
 }
+
+const isOfService = (received: unknown): boolean => serviceJudgeOf(runFrom(received)) !== undefined;
 
 function isRun(received: unknown): received is RunResult {
   return typeof received === "object" && received !== null && "checkers" in received && "events" in received;

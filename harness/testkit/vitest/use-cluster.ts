@@ -1,23 +1,18 @@
 /** The Vitest fixture for a test that drives its own application. See docs/reference/api.md. */
+import { expect } from "vitest";
 import { z } from "zod";
 import type { AllowedServers } from "../../execution/backends/allowed-servers.ts";
 import type { Backend } from "../../execution/backends/backend.ts";
-import { ignoredFieldSentences } from "../../execution/backends/ignored-fields.ts";
-import type { LiveCluster } from "../../execution/backends/real/live/live-cluster.ts";
-import { outputOf, setOnly } from "../../execution/backends/real/live/service.ts";
 import { nodeCountOf, TOPOLOGIES } from "../../execution/backends/real/live/setup.ts";
-import { lendVariables } from "../../execution/clients/lent-variables.ts";
-import { Closers, SerialQueue } from "../../execution/infra/async.ts";
-import { withHostNames } from "../../execution/infra/host-names.ts";
+import { Closers } from "../../execution/infra/async.ts";
 import { UsageError } from "../../model/errors.ts";
-import { type Fault, faultDurationMs, LEADER } from "../../model/faults/fault.ts";
-import { PORT_MAX } from "../../model/network.ts";
+import type { Fault } from "../../model/faults/fault.ts";
 import type { Persistence } from "../../model/plan/lab-settings.ts";
 import { SETTINGS_SCHEMA } from "../../model/plan/settings-schema.ts";
 import { parseInput } from "../../model/schema-errors.ts";
 import { strictObject } from "../../model/strict-object.ts";
-import { checkInjection, type Injection } from "../lab/fault-functions.ts";
-import { refuseIgnored } from "../lab/ignored-options.ts";
+import type { RunResult } from "../../verdict/run-result.ts";
+import type { Injection } from "../lab/fault-functions.ts";
 import type { ToxicInjection } from "./toxic.ts";
 import { afterThisTest, backendFor, CLOSING_LIMIT_MS, type TestContext } from "./use-lab.ts";
 
@@ -39,6 +34,19 @@ export interface ClusterOptions extends AllowedServers {
   readonly instances?: number;
   readonly persistence?: Persistence;
   readonly replicaCount?: number;
+  /** The keys of your lock, such as `lock:*`. It is needed only if your code writes other keys to the nodes too. */
+  readonly lockKey?: string | readonly string[];
+}
+
+/** An enter or leave line, as a service prints it: see docs/guides/testing-your-service.md. */
+export interface SectionLine {
+  readonly lock: "enter" | "leave";
+  readonly resource: string;
+  /** Names the task, if an instance runs several at once. */
+  readonly holder?: string | undefined;
+  readonly token?: bigint | number | string | undefined;
+  /** The version that the section wrote, or `null` if it wrote nothing. */
+  readonly wrote?: bigint | number | null | undefined;
 }
 
 export interface Service {
@@ -57,7 +65,8 @@ export interface ProxiedServer {
   readonly name?: string;
 }
 
-export interface Cluster {
+/** It ends with its test, or earlier with `await using`. */
+export interface Cluster extends AsyncDisposable {
   /** A Redis server that no fault touches. */
   readonly dataUrl: string;
   /** The nodes through an instance's proxies or, without an instance, bypassing all link faults. */
@@ -77,22 +86,27 @@ export interface Cluster {
    * `env` is allowed, and so is a listener of the test's own process.
    */
   readonly spawn: (instance: string, command: readonly string[], env?: Record<string, string>) => Service;
+  /** Tells `verdict` of a critical section in the test's own process, whose client uses the instance's URLs. */
+  readonly report: (instance: string, line: SectionLine) => void;
   /**
-   * Injects the faults in order. Each lasts until `heal` or the end of its duration.
+   * Injects the faults in order. Each lasts until `heal` or the end of its duration. A fault waits until someone holds
+   * the lock if it names the worker `"holder"`, has `when: after(granted("holder"))`, or comes from `faults()`.
    * @returns when all are in force: the id of the fault, or one id that stands for all of them.
    */
   readonly inject: ((...faults: readonly [Given, ...Given[]]) => Promise<string>) &
     ((fault: Given) => Promise<string>);
   /** Heals the faults with these ids, or all faults. */
   readonly heal: ((...ids: readonly string[]) => Promise<void>) & ((id?: string) => Promise<void>);
+  /**
+   * Judges what has happened so far, as `chaos` does. It first waits until the faults with a duration have ended, and a
+   * spawned service has locked again. A fault that had no effect makes the verdict inconclusive.
+   * @throws UsageError if the lab cannot tell which key is the lock.
+   */
+  readonly verdict: () => Promise<RunResult>;
 }
 
-type Given = Injection | ToxicInjection | Fault;
-type Heal = () => Promise<void>;
+export type Given = Injection | ToxicInjection | Fault;
 
-/** Joins the ids of several faults. The id of a fault cannot contain it. */
-const ID_SEPARATOR = "+";
-const OUTPUT_BYTES_MAX = 16_000_000;
 const OPTIONS_SCHEMA = strictObject({
   topology: z.enum(TOPOLOGIES).default("masters"),
   tls: z.boolean().default(false),
@@ -102,22 +116,12 @@ const OPTIONS_SCHEMA = strictObject({
   persistence: SETTINGS_SCHEMA.shape.persistence.default("none"),
   replicaCount: SETTINGS_SCHEMA.shape.replicaCount.optional(),
   allowServers: z.array(z.string()).optional(),
-});
-
-const SERVER_SCHEMA = strictObject({
-  // The message does not quote the host, because a URL may have a password.
-  host: z
-    .string()
-    .regex(/^([\w.-]+|\[?[\da-f]*:[\da-f]*:[\da-f:.]*\]?)$/i, {
-      error: "expected a host name or an IP address, without a port",
+  lockKey: z
+    .union([z.string().min(1), z.array(z.string().min(1)).min(1)], {
+      error: 'expected a key such as "lock:*", or a list',
     })
-    .transform((host) => host.replace(/^\[|\]$/g, "")),
-  port: z.int().min(1).max(PORT_MAX),
-  name: z
-    .string()
-    .regex(/^[a-z][a-z\d]{0,19}$/, { error: "expected up to 20 small letters and digits, such as db2" })
-    .refine((name) => name !== LEADER, { error: `faults use ${LEADER} for a node, so choose another` })
-    .default("resource"),
+    .transform((keys) => [keys].flat())
+    .optional(),
 });
 
 /**
@@ -127,7 +131,9 @@ const SERVER_SCHEMA = strictObject({
  * @example
  * const cluster = await useCluster({ nodes: 3 });
  * cluster.spawn("W1", ["node", "app.js"]);
- * await cluster.inject(cutLink("W1", ["A", "B"]));
+ * cluster.spawn("W2", ["node", "app.js"]);
+ * await cluster.inject(pause("holder", { forMs: 3000 }));
+ * expect(await cluster.verdict()).toHaveNoBug();
  */
 export async function useCluster(
   options: ClusterOptions = {},
@@ -151,127 +157,11 @@ async function openCluster(
   const nodeCount = nodeCountOf(data, data.nodes, "the option nodes");
   if (topology !== "masters" && (replicaCount ?? 1) !== 1)
     throw new UsageError(`The ${topology} topology has one replica. Remove the option replicaCount.`);
-  const { LiveCluster } = await import("../../execution/backends/real/live/live-cluster.ts");
+  const { openTestCluster } = await import("../cluster/test-cluster.ts");
   const options = { ...data, nodeCount, replicaCount: replicaCount ?? 0, instanceCount: data.instances };
-  const live = await LiveCluster.open({ ...options, backend: await backendFor(backend) }, closers);
-  closers.add(lendVariables({ ...live.redirected(), ...live.env() }));
-  const cluster = new TestCluster(live);
-  closers.add(() => cluster.close());
-  return cluster;
-}
-
-class TestCluster implements Cluster {
-  readonly dataUrl: string;
-  readonly #live: LiveCluster;
-  readonly #queue = new SerialQueue();
-  /** A healed fault keeps its id, so that healing it again is harmless. */
-  readonly #faults = new Map<string, Heal | undefined>();
-  readonly #timers: NodeJS.Timeout[] = [];
-  readonly #timerFailures: unknown[] = [];
-  #count = 0;
-  #isClosed = false;
-
-  constructor(live: LiveCluster) {
-    this.#live = live;
-    this.dataUrl = live.dataUrl;
-  }
-
-  readonly urls: Cluster["urls"] = (instance) => this.#live.urls(instance);
-
-  readonly env: Cluster["env"] = (instance) =>
-    setOnly({ ...this.#live.redirected(), ...this.#live.env(instance) });
-
-  readonly proxy: Cluster["proxy"] = async (instance, given) => {
-    this.#assertOpen();
-    if (typeof instance !== "string" || typeof given !== "object")
-      throw new UsageError(
-        'Pass an instance and a server, as in proxy("W1", { host: "127.0.0.1", port: 5432 }).',
-      );
-    const server = parseInput(SERVER_SCHEMA, given, "The server for proxy()");
-    return await this.#queue.take(() => this.#live.proxy(instance, server));
-  };
-
-  readonly spawn: Cluster["spawn"] = (instance, command, env = {}) => {
-    this.#assertOpen();
-    const logFile = `${this.#live.folder}/service-${++this.#count}.log`;
-    const service = this.#live.spawn(instance, { command, env, logFile });
-    return { pid: service.pid, exited: service.exited, output: () => outputOf(logFile, OUTPUT_BYTES_MAX) };
-  };
-
-  readonly inject = async (...given: readonly Given[]): Promise<string> => {
-    this.#assertOpen();
-    const all = ownArguments(given).map((one) => ("kind" in one ? { fault: one } : one));
-    if (all.length === 0) throw new UsageError('Pass a fault to inject(), such as crashNode("A").');
-    const injections = all.filter((one): one is Injection => !isToxic(one));
-    for (const injection of injections) checkInjection(injection);
-    if (injections.some(({ when }) => when !== undefined))
-      throw new UsageError("A cluster injects a fault at once. Remove `when`.");
-    const faults = injections.map(({ fault }) => fault);
-    refuseIgnored(ignoredFieldSentences(faults, { ...this.#live.plan, isDeterministic: false }));
-    const ids: string[] = [];
-    for (const injection of all) ids.push(await this.#injectOne(injection));
-    return ids.join(ID_SEPARATOR);
-  };
-
-  async #injectOne({
-    fault,
-    id = `${fault.kind}-${++this.#count}`,
-  }: Injection | ToxicInjection): Promise<string> {
-    await this.#queue.take(async () => {
-      if (this.#faults.has(id)) throw new UsageError(`The fault id ${id} is taken. Choose another.`);
-      this.#faults.set(id, await this.#apply(id, fault));
-      const forMs = fault.kind === "toxic" ? fault.forMs : faultDurationMs(fault);
-      if (forMs !== undefined) this.#timers.push(setTimeout(() => this.#expire(id), forMs));
-    });
-    return id;
-  }
-
-  async #apply(id: string, fault: Fault | ToxicInjection["fault"]): Promise<Heal> {
-    if (fault.kind === "toxic") return await this.#live.addToxic(id, fault);
-    const planned = await this.#live.inject(id, fault);
-    return () => this.#live.heal(planned);
-  }
-
-  readonly heal = async (...given: readonly (string | undefined)[]): Promise<void> => {
-    this.#assertOpen();
-    const ids = ownArguments(given).flatMap((id) => id?.split(ID_SEPARATOR) ?? []);
-    await this.#queue.take(async () => {
-      for (const one of ids.length === 0 ? [...this.#faults.keys()] : ids) {
-        if (!this.#faults.has(one))
-          throw new UsageError(`There is no fault ${one}. Pass an id that inject() resolved to.`);
-        await this.#faults.get(one)?.();
-        this.#faults.set(one, undefined);
-      }
-    });
-  };
-
-  /** Waits for pending operations, so that none restarts a server during cleanup. */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    await this.#queue.take(() => Promise.resolve());
-    for (const timer of this.#timers) clearTimeout(timer);
-    const refusal = await this.#live.refusal.whole();
-    if (refusal !== undefined) throw await withHostNames(refusal, process.env);
-    if (this.#timerFailures.length > 0) throw this.#timerFailures[0];
-  }
-
-  #expire(id: string): void {
-    if (!this.#isClosed) this.heal(id).catch((cause: unknown) => this.#timerFailures.push(cause));
-  }
-
-  #assertOpen(): void {
-    if (this.#live.refusal.error !== undefined) throw this.#live.refusal.error;
-    if (this.#isClosed)
-      throw new UsageError("The cluster's test has ended. Await every call, or raise the test timeout.");
-  }
-}
-
-/** A caller without types can pass anything, which `checkInjection` then explains. */
-function isToxic({ fault }: Partial<Injection | ToxicInjection>): boolean {
-  return fault?.kind === "toxic";
-}
-
-/** `faults.map(cluster.inject)` also passes an index and the list, which are not meant as faults. */
-function ownArguments<Argument>(given: readonly Argument[]): readonly Argument[] {
-  return typeof given[1] === "number" ? given.slice(0, 1) : given;
+  const title = expect.getState().currentTestName ?? "A test";
+  return await openTestCluster(
+    { ...options, lockKey: data.lockKey, title, backend: await backendFor(backend) },
+    closers,
+  );
 }

@@ -6,6 +6,7 @@ import { median } from "../../../model/quantile.ts";
 import type { RandomStream } from "../../../model/random-stream.ts";
 import type { Instances } from "../watching/instances.ts";
 import { leaseEndMs, type ServiceLease, type Leases, ttlOf } from "../watching/leases.ts";
+import type { Processes } from "../watching/processes.ts";
 import type { ReportedSection } from "../watching/service-log.ts";
 
 export interface Target {
@@ -19,8 +20,8 @@ export interface Target {
   readonly missCount: number;
 }
 
-export interface AimParts {
-  readonly instances: Instances;
+export interface AimParts<Followed extends Processes = Instances> {
+  readonly instances: Followed;
   readonly leases: Leases;
   readonly nowMs: () => number;
 }
@@ -49,7 +50,7 @@ const FIRST_SPAN_MS = 20;
  * `undefined` if it finds none by `untilMs`.
  */
 export async function aim(
-  parts: AimParts,
+  parts: AimParts<Processes>,
   { random, untilMs, paceMs, hit, missCount, accepts }: Wish,
 ): Promise<Target | undefined> {
   const { instances, leases, nowMs } = parts;
@@ -93,14 +94,14 @@ export async function aim(
     }
     const section = openSection();
     const isEarly = section === undefined && instances.hasLines() && nowMs() < linesUntilMs;
-    if (isEarly || leaseEndMs(lease) <= nowMs() || !accepts(lease) || !instances.isRunning(worker)) continue;
+    if (isEarly || leaseEndMs(lease) <= nowMs() || !accepts(lease) || instances.hasEnded(worker)) continue;
     return { lease, worker, section, holdMs, missCount };
   }
   return undefined;
 }
 
 /** Whether the holder is in a section that it entered during the lease, and not before `sinceMs`. */
-function isWorkedUnder(lease: ServiceLease, instances: Instances, sinceMs: number): boolean {
+function isWorkedUnder(lease: ServiceLease, instances: Processes, sinceMs: number): boolean {
   return instances
     .openSections()
     .some(
@@ -115,5 +116,5 @@ export function holdOf({ kind }: ServiceLease, leases: readonly ServiceLease[]):
 }
 
 /** Whether the holder has left the section in which a fault met it. */
-export const hasLeft = ({ instances }: AimParts, { section }: Pick<Target, "section">): boolean =>
+export const hasLeft = ({ instances }: AimParts<Processes>, { section }: Pick<Target, "section">): boolean =>
   instances.openSections().every(({ enter }) => enter !== section?.enter);

@@ -13,14 +13,14 @@ import {
 } from "../../../model/faults/fault.ts";
 import type { Target } from "./aim.ts";
 import type { FaultPeriod } from "../watching/fault-period.ts";
-import type { Instances } from "../watching/instances.ts";
+import type { Processes } from "../watching/processes.ts";
 import { leaseEndMs, type ServiceLease, ttlOf } from "../watching/leases.ts";
 import type { ChaosFault } from "../options.ts";
 import { MARGIN_MS, type Pace } from "./pace.ts";
 
 interface InjectionParts {
   readonly cluster: Pick<LiveCluster, "inject" | "heal">;
-  readonly instances: Pick<Instances, "until" | "openSections">;
+  readonly instances: Pick<Processes, "until" | "openSections">;
   readonly pace: Pace;
   readonly nowMs: () => number;
 }
@@ -39,6 +39,8 @@ export interface Strike {
   readonly onHit: () => void;
   /** Called just before a long fault that hit is healed. */
   readonly onEnd?: () => void;
+  /** Ends a long fault before `forMs`. */
+  readonly isOver?: () => true | undefined;
 }
 
 interface InForce {
@@ -120,7 +122,12 @@ export class Injections {
     }));
     this.periods.push(...periods);
     pace.healedMs = Infinity;
-    const applied = await allEnded(faults.map((fault) => this.#inject(kind, fault)));
+    const applied = await allEnded(faults.map((fault) => this.#inject(kind, fault))).catch(
+      (refusal: unknown) => {
+        this.#end(periods, sentMs);
+        throw refusal;
+      },
+    );
     const fromMs = nowMs();
     const heal = async (): Promise<void> => {
       const forMs = Math.round(nowMs() - fromMs);
@@ -131,16 +138,20 @@ export class Injections {
           .filter(({ fault }) => "forMs" in fault || FAULT_CATALOGUE[fault.kind].isInstant !== true)
           .map((one) => cluster.heal(one)),
       );
-      for (const period of periods) period.toMs = nowMs();
-      if (this.periods.every(({ toMs }) => toMs < Infinity)) pace.healedMs = nowMs();
+      this.#end(periods, nowMs());
     };
     return { inForceMs: this.nodeDownMs >= sentMs ? this.nodeDownMs : fromMs, heal };
+  }
+
+  #end(periods: readonly FaultPeriod[], atMs: number): void {
+    for (const period of periods) period.toMs = atMs;
+    if (this.periods.every(({ toMs }) => toMs < Infinity)) this.#parts.pace.healedMs = atMs;
   }
 
   /** Injects faults for `forMs`. Heals them early, and resolves to false, if they missed the lease. */
   async strike(kind: ChaosFault, faults: readonly Fault[], strike: Strike): Promise<boolean> {
     const { instances } = this.#parts;
-    const { lease, forMs, pinned, checksPin = false, onHit, onEnd } = strike;
+    const { lease, forMs, pinned, checksPin = false, onHit, onEnd, isOver } = strike;
     const begin = (): Promise<InForce> => this.begin(kind, faults);
     const noticeMs = noticeMsOf(lease);
     const beginIfHeld = async (): Promise<InForce | undefined> =>
@@ -157,7 +168,7 @@ export class Injections {
       if (await instances.until(Math.min(forMs, noticeMs), missed)) return false;
       if (forMs > noticeMs) {
         onHit();
-        await instances.until(forMs - noticeMs);
+        await instances.until(forMs - noticeMs, isOver);
         onEnd?.();
         return true;
       }

@@ -59,6 +59,11 @@ export class Pace {
     own.lastMs.set(worker, atMs);
   }
 
+  /** The end of the latest quarantine or back-off that the lab knows of. */
+  get excusedUntilMs(): number {
+    return this.#excusedMs;
+  }
+
   /** Silence until then does not count either, because the service is waiting to reconnect, or for a quarantine. */
   excuseUntil(untilMs: number): void {
     this.#excusedMs = Math.max(this.#excusedMs, untilMs);

@@ -6,7 +6,7 @@ import { listText } from "../../../model/list-text.ts";
 import { timeText } from "../../../model/time-text.ts";
 import { median } from "../../../model/quantile.ts";
 import type { AimParts } from "./aim.ts";
-import { IncompleteRunError } from "../watching/instances.ts";
+import { IncompleteRunError } from "../watching/processes.ts";
 import { ttlOf } from "../watching/leases.ts";
 import { RECONNECT_MS } from "./pace.ts";
 import type { Progress } from "../progress.ts";

@@ -23,16 +23,12 @@ const MISSES_BEFORE_PIN = 2;
 /** Injects the faults, and heals them after `forMs`. Resolves to whether they hit the target's lease. */
 export async function strike(turn: Turn, target: Target, blow: Blow): Promise<boolean> {
   const { kind, ledger, injections, expiry, progress } = turn;
-  const { lease, worker, section, holdMs, missCount } = target;
+  const { lease, worker, section } = target;
   const { faults, forMs, sentence, isAway = false } = blow;
   // Even errors that miss can make instances exit, or put nodes in quarantine. So if the lines show the holder, the lab
   // makes sure of a hit first.
   const checksPin = kind === "errors" && section !== undefined;
-  // A short hold may always be over before the fault is in force. After repeated misses, the holder is therefore
-  // paused until the fault has begun. A long or renewed hold is never paused like this, because the checkers could
-  // then blame the pause for what is really a bug.
-  const needsPin = missCount >= MISSES_BEFORE_PIN || checksPin;
-  const pinned = needsPin && holdMs < ttlOf(lease) / 2 && !lease.isRenewed ? worker : undefined;
+  const pinned = pinnedOf(target, checksPin);
   const onHit = (): void => {
     if (isAway) expiry.noteAway(worker);
     tell(turn, `${sentence}.`);
@@ -49,6 +45,16 @@ export async function strike(turn: Turn, target: Target, blow: Blow): Promise<bo
   // their time.
   if (turn.isFirst) ledger.endMs += Math.max(0, forMs - lengthMs({ ...turn, isFirst: false }, lease));
   return true;
+}
+
+/**
+ * A short hold may always be over before a fault is in force. After repeated misses, the holder is therefore paused until
+ * the fault has begun. A long or renewed hold is never paused like this, because the checkers could then blame the pause for
+ * what is really a bug.
+ */
+export function pinnedOf({ lease, worker, holdMs, missCount }: Target, isWanted = false): string | undefined {
+  const needsPin = missCount >= MISSES_BEFORE_PIN || isWanted;
+  return needsPin && holdMs < ttlOf(lease) / 2 && !lease.isRenewed ? worker : undefined;
 }
 
 /** Picks among the nodes that have the lease's key. */

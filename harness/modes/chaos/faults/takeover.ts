@@ -4,7 +4,7 @@
  */
 import { RandomStream } from "../../../model/random-stream.ts";
 import { timeText } from "../../../model/time-text.ts";
-import { IncompleteRunError } from "../watching/instances.ts";
+import { IncompleteRunError } from "../watching/processes.ts";
 import type { ServiceLease } from "../watching/leases.ts";
 import type { Target } from "./aim.ts";
 import { type FaultParts, isEndless, outsideDuration, type Turn, untilHit } from "./turn.ts";

@@ -8,7 +8,7 @@ import type { RandomStream } from "../../../model/random-stream.ts";
 import { timeText } from "../../../model/time-text.ts";
 import type { ChaosFault, ChaosSettings } from "../options.ts";
 import type { Progress } from "../progress.ts";
-import { IncompleteRunError } from "../watching/instances.ts";
+import { IncompleteRunError } from "../watching/processes.ts";
 import {
   isOfRenewedKind,
   leaseEndMs,

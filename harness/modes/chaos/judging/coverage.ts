@@ -82,7 +82,8 @@ export function missingCoverage(
   { certain, protectedPairs, lostLeave }: Proof,
 ): string | undefined {
   const { sections, events, pauses, verified } = record;
-  if (!events.some(({ kind }) => kind === "fault-applied")) return "No fault was injected.";
+  if (record.isScripted !== true && !events.some(({ kind }) => kind === "fault-applied"))
+    return "No fault was injected.";
   if (sections.length === 0) return verified === undefined ? withoutLines(record) : undefined;
   if (new Set(sections.map(({ worker }) => worker)).size === 1)
     return "Only one instance entered a critical section. Give every instance work.";

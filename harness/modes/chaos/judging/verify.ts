@@ -2,7 +2,8 @@
 import { join } from "node:path";
 import type { LiveCluster } from "../../../execution/backends/real/live/live-cluster.ts";
 import { unknown, VALID, type Verdict, verdictFromEvidence } from "../../../verdict/checker.ts";
-import { type Instances, lastOutput, type ServiceOptions } from "../watching/instances.ts";
+import type { Instances, ServiceOptions } from "../watching/instances.ts";
+import { lastOutput } from "../watching/processes.ts";
 import type { Rerun } from "./skipped.ts";
 
 interface VerifyParts {

@@ -29,6 +29,8 @@ export interface ChaosRecord extends Observations, KeyObservations {
   readonly accept?: readonly string[] | undefined;
   /** Faults were left out, because the record had proved a bug by then. */
   readonly hasEndedEarly?: boolean;
+  /** A test has chosen the faults, and may have chosen none. */
+  readonly isScripted?: boolean;
   /** A partition has let a renewed lease run out by itself. */
   readonly hasRunOut?: boolean;
 }

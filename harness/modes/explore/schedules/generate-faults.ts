@@ -12,6 +12,8 @@ export interface FaultContext {
   readonly resource: string;
   readonly ttlMs: number;
   readonly nodeTimeoutMs?: number;
+  /** A further limit for each duration and latency. */
+  readonly longestMs?: number;
   /** Default: those that real servers can give too. */
   readonly replies?: readonly FaultOf<"errors">["reply"][];
   readonly persistence: Persistence;
@@ -32,9 +34,13 @@ export function ms(min: number, max: number, ...marks: readonly number[]): Arbit
 
 /** A duration, whose marks are the times at which a round and a lease end. */
 export const durationMs = (
-  { ttlMs, nodeTimeoutMs = 0 }: Pick<FaultContext, "ttlMs" | "nodeTimeoutMs">,
+  {
+    ttlMs,
+    nodeTimeoutMs = 0,
+    longestMs = Infinity,
+  }: Pick<FaultContext, "ttlMs" | "nodeTimeoutMs" | "longestMs">,
   max = LINK_MAX_MS,
-): Arbitrary<number> => ms(1, max, nodeTimeoutMs, ttlMs / 3, ttlMs);
+): Arbitrary<number> => ms(1, Math.min(max, longestMs), nodeTimeoutMs, ttlMs / 3, ttlMs);
 
 const oneOf = <Item>(items: readonly Item[]): Arbitrary<Item> => fc.constantFrom(...items);
 const someOf = <Item>(items: readonly Item[]): Arbitrary<Item[]> => fc.subarray([...items], { minLength: 1 });
