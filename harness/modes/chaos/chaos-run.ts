@@ -41,7 +41,7 @@
  * 5. Turn the record into a history, and have `harness/verdict` check it (judging/verdict.ts). A run that has tested
  *    too little has a *gap*, and is inconclusive (judging/coverage.ts).
  *
- * A run that has proved a bug goes on to step 4 once `--duration` is over (faults/proof-watch.ts).
+ * A run that has proved a bug goes on to step 4 once `--duration` is over, or at once with `--fail-on bug` (faults/proof-watch.ts).
  *
  * This file drives those steps, and cleans up afterwards. watching/service-watch.ts keeps the record, and
  * judging/reasons.ts says why a run could not start or finish.
@@ -309,6 +309,7 @@ class ChaosRun {
     const isSmall = (): boolean => this.#commands.keyEvents.length <= WATCHED_KEY_EVENTS_MAX;
     const watch = {
       durationMs: this.#request.settings.duration,
+      endsAtFirst: this.#request.settings.failOn === "bug",
       provesBug: async () =>
         isSmall() && provesBug(settledPart(await this.#recordSoFar(), this.#instances.openSections())),
       onProof: () => void (this.#instances.isBugProved = true),

@@ -10,7 +10,7 @@ import { variationsOf } from "./workload-variations.ts";
 import { workloadsOf } from "./plan-lab.ts";
 import { planVariation } from "./plan-variation.ts";
 import { type AddedRun, addedRun, confirmOnServers, type Found, searchWorkloads } from "./workload-search.ts";
-import { longRuns, type Runs, runWorkloads, type Workloads } from "./workloads.ts";
+import { isCaseOfProperty, longRuns, runCase, type Runs, runWorkloads, type Workloads } from "./workloads.ts";
 
 export interface TestRuns<Added = AddedRun> {
   readonly usual: Runs;
@@ -71,7 +71,7 @@ export async function runOnServers(parts: Workloads, simulate: () => Promise<Sim
   const long = simulatesLongRuns ? await longRuns(simulation).catch(ignoreUnsupported) : undefined;
   const usual: Runs = long
     ? [await parts.run(plan, { needsTimelyFaults: false }), ...long]
-    : await runWorkloads(parts);
+    : await (isCaseOfProperty(parts) ? runCase(parts) : runWorkloads(parts));
   const { added = [], notes = [UNSIMULATED] } =
     (await withSearch(usual, simulation).catch(ignoreUnsupported)) ?? {};
   if (!long)

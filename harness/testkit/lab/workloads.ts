@@ -12,16 +12,16 @@
 import { holdsOf } from "../../evidence/leases/holds.ts";
 import { workerDeaths } from "../../evidence/outages.ts";
 import type { Backend } from "../../execution/backends/backend.ts";
-import { faultDurationMs, isWorkerFault } from "../../model/faults/fault.ts";
+import { faultDurationMs, isWorkerFault, type PlannedFault } from "../../model/faults/fault.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
-import { RETRY } from "../../model/workload/worker-plan.ts";
+import { RETRY, type WorkerPlan } from "../../model/workload/worker-plan.ts";
 import { decisiveViolation } from "../../verdict/check-run.ts";
 import { unknown } from "../../verdict/checker.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import { withEarlierWrite } from "./earlier-write.ts";
 import { fixedTimeOf, withTimesOf } from "./fault-times.ts";
-import { linkDelayMs, setsHold, setsStart, type Start, withLongHolds } from "./long-holds.ts";
+import { faultsOn, linkDelayMs, setsHold, setsStart, type Start, withLongHolds } from "./long-holds.ts";
 import type { TestLease } from "./test-lease.ts";
 import { type LabOptions, workloadsOf } from "./plan-lab.ts";
 import { unchallengedLease } from "./unchallenged-leases.ts";
@@ -41,6 +41,8 @@ const LEAD_MARGIN_MS = { simulated: 6, real: 30 } as const;
 export interface UsualRun extends RunResult {
   /** Set if the kit found that the run did not test its lease. No other run can make up for that. */
   readonly isUntested?: true;
+  /** Set if this run stands in for the short one, so that its latencies mean nothing. */
+  readonly hasLongHolds?: true;
 }
 
 export type Runs = readonly [UsualRun, ...UsualRun[]];
@@ -62,6 +64,32 @@ export async function runWorkloads(parts: Workloads): Promise<Runs> {
   // Without its long run, the test must not pass. Only a copy is marked, because the short run's latencies are valid.
   const missingLongRun = inconclusiveIf(shortRun, lease.whyUntested);
   return [shortRun, missingLongRun];
+}
+
+/** Whether all faults come from `faults()`, and the test leaves the workers' holds and starts to the lab. */
+export function isCaseOfProperty({ plan, lease }: Workloads): boolean {
+  const isGenerated = ({ id }: PlannedFault): boolean =>
+    plan.demands.events.every(({ fault }) => fault !== id);
+  const { options, whyUntested } = lease;
+  const hasOwnWorkload = options.workload !== undefined || typeof options.workers === "object";
+  return (
+    plan.faults.length > 0 && plan.faults.every(isGenerated) && !hasOwnWorkload && whyUntested === undefined
+  );
+}
+
+/**
+ * A property has many cases, and on real servers each run costs a start and each worker a lease. So a case gets only its long
+ * run, with the workers that its faults name and one rival. The simulator still searches with all workers.
+ */
+export async function runCase(parts: Workloads): Promise<Runs> {
+  const { plan } = parts;
+  const isNamed = ({ id }: WorkerPlan): boolean => faultsOn(id, plan.faults).length > 0;
+  const rivalCount = plan.workers.some(isNamed) ? 1 : 2;
+  const spare = plan.workers.filter((worker) => !isNamed(worker)).slice(rivalCount);
+  const workers = plan.workers.filter((worker) => !spare.includes(worker));
+  const long = await longRuns({ ...parts, plan: { ...plan, workers } });
+  const [first, ...others] = long.map((run) => inconclusiveIf(run, unchallengedLease(run)));
+  return first === undefined ? await runWorkloads(parts) : [{ ...first, hasLongHolds: true }, ...others];
 }
 
 /** If a reason is given, marks the run as inconclusive. A run that found a violation keeps its outcome. */

@@ -4,6 +4,7 @@ import { checkHistory, judgedAgain } from "../../modes/explore/check-schedule.ts
 import { scheduleRun } from "../schedule-run.ts";
 import { findAbort } from "../../verdict/liveness/settling.ts";
 import { explainCauses } from "../../modes/explore/shrinking/counterexample.ts";
+import { UsageError } from "../../model/errors.ts";
 import type { CheckerName } from "../../model/checker-name.ts";
 import type { Expectation, Expectations } from "../../model/plan/scenario.ts";
 import { explainRun } from "../../report/explain.ts";
@@ -23,6 +24,9 @@ import { withoutHarmlessGrants } from "../lab/harmless-grants.ts";
 import { addedRunsOf, isWorse, runsOf } from "../lab/lab.ts";
 import { splitVoteText } from "../lab/split-vote.ts";
 import { masked } from "../../model/secrets/mask.ts";
+
+const NO_SHORT_RUN =
+  "On real servers, generated faults meet only long holds, which make every rival wait. To measure times, pass workload: { workMs: 100 } to useLab.";
 
 /** Required verdicts. Other checkers are ignored. */
 export type RequiredVerdicts = Readonly<Partial<Record<CheckerName, Exclude<Expectation, "any">>>>;
@@ -81,7 +85,11 @@ export function evaluate(requirement: Requirement, verdict: RunResult, isNot: bo
   const aborted = addedRunsOf(verdict).find(({ run }) => abortOf(run) !== undefined);
   if (aborted !== undefined) return evaluateRun(requirement, aborted.run, isNot);
   // A long hold makes its rivals wait, so a limit is measured with short holds.
-  if (requirement.limit !== undefined) return evaluateRun(requirement, runsOf(verdict)[0], isNot);
+  if (requirement.limit !== undefined) {
+    const [short] = runsOf(verdict);
+    if (short.hasLongHolds === true) throw new UsageError(NO_SHORT_RUN);
+    return evaluateRun(requirement, short, isNot);
+  }
   const required = isNot ? requirement.requiredIfNegated : requirement.required;
   const evaluations = exclusionRunsOf(verdict, Object.keys(required)).map((run) =>
     evaluateRun(requirement, run, isNot),

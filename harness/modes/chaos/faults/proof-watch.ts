@@ -8,6 +8,8 @@ import { allEnded } from "../../../execution/infra/async.ts";
 interface WatchParts {
   /** The faults go on for this long in any case, because they may find further bugs. */
   readonly durationMs: number;
+  /** The run is a merge gate, which needs only its first bug. */
+  readonly endsAtFirst?: boolean;
   readonly provesBug: () => Promise<boolean>;
   /** Must make the body end. */
   readonly onProof: () => void;
@@ -28,10 +30,14 @@ export async function watchForProof(parts: WatchParts, body: () => Promise<void>
   await allEnded([working, watch(parts, ended.signal)]);
 }
 
-async function watch({ durationMs, provesBug, onProof }: WatchParts, signal: AbortSignal): Promise<void> {
+async function watch(
+  { durationMs, endsAtFirst, provesBug, onProof }: WatchParts,
+  signal: AbortSignal,
+): Promise<void> {
+  const firstMs = endsAtFirst === true ? REST_MS.min : Math.max(durationMs, FIRST_JUDGED_MS);
   // The timer rejects only when the body has ended.
   const hasRested = (ms: number): Promise<boolean> => delay(ms, true, { signal }).catch(() => false);
-  for (let restMs = Math.max(durationMs, FIRST_JUDGED_MS); await hasRested(restMs);) {
+  for (let restMs = firstMs; await hasRested(restMs);) {
     const askedMs = performance.now();
     if (await provesBug()) {
       if (!signal.aborted) onProof();
