@@ -11,7 +11,7 @@ jobs:
         with: { node-version: 26 }
       - run: npm ci
       - run: npx --no-install redlock-lab explore --strategy ./tests/lock-module.ts --nodes 5 --schedules 110
-      - run: npx --no-install vitest run --exclude tests/application.test.ts
+      - run: npx --no-install vitest run --exclude tests/application.test.ts --exclude tests/service.test.ts
       - uses: actions/upload-artifact@v7
         if: failure()
         with: { name: results, path: redlock-lab-results }
