@@ -141,8 +141,8 @@ describe("assertAcquireOptions", () => {
   test.each([
     [{ waitMs: -1 }, "waitMs must be"],
     [{ waitMs: Infinity }, "waitMs must be"],
-    [{ fencing: {} }, "fencing must be a token source"],
-    [{ fencing: null }, "fencing must be a token source"],
+    [{ fencing: {} }, "fencing must be true, false or a token source"],
+    [{ fencing: null }, "fencing must be true, false or a token source"],
   ])("%o is misuse", (options, message) => {
     expect(() => {
       assertAcquireOptions(options as AcquireOptions);

@@ -292,7 +292,7 @@ export interface KeepAliveOptions {
 
 /** Options of a body that runs under a lock. */
 export interface UsingOptions extends AcquireOptions, Pick<KeepAliveOptions, "maxHoldMs"> {
-  /** Reject with `lost` or `expired` if the lock ended before the body did; default true. */
+  /** Reject with `lost` if the lock ended before the body did; default true. */
   readonly failIfLost?: boolean;
 }
 

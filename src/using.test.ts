@@ -121,7 +121,7 @@ describe("using", () => {
     );
     await vi.advanceTimersByTimeAsync(989);
     await vi.advanceTimersByTimeAsync(51);
-    expect(await error).toMatchObject({ code: "expired" });
+    expect(await error).toMatchObject({ code: "lost", cause: { code: "expired" } });
   });
 
   test("the lock expires after maxHoldMs", async () => {
@@ -138,7 +138,7 @@ describe("using", () => {
     await vi.advanceTimersByTimeAsync(0);
     expect(isOver).toBe(false);
     await vi.advanceTimersByTimeAsync(1200);
-    expect(await error).toMatchObject({ code: "expired" });
+    expect(await error).toMatchObject({ code: "lost", cause: { code: "expired" } });
     expect(vi.getTimerCount()).toBe(0);
   });
 
@@ -214,6 +214,37 @@ describe("using", () => {
     await redlock.close();
     expect(vi.getTimerCount()).toBe(1);
     await vi.advanceTimersByTimeAsync(1000);
+    expect(await error).toMatchObject({ code: "lost", cause: { code: "expired" } });
+  });
+});
+
+describe("the code says whether the body has started", () => {
+  /** Lets the clock pass the deadline while no timer runs. */
+  function block(): void {
+    const [seconds, nanos] = process.hrtime();
+    vi.spyOn(process, "hrtime").mockReturnValue([seconds + 2, nanos]);
+  }
+
+  afterEach(() => void vi.restoreAllMocks());
+
+  test.each<[string, (signal: AbortSignal, lock: Lock) => unknown]>([
+    ["returns too late", block],
+    ["throws its signal's reason", (signal) => (block(), signal.throwIfAborted())],
+    ["extends too late", (_, lock) => (block(), lock.extend(1000))],
+    ["extends after its own release", (_, lock) => lock.release().then(() => lock.extend(1000))],
+  ])("a body that %s gives lost", async (_, body) => {
+    const error = caught(new Redlock(fakeNodes()).using("orders", 1000, body));
+    await vi.advanceTimersByTimeAsync(100);
+    expect(await error).toMatchObject({ code: "lost", resource: "orders" });
+  });
+
+  test("a lock that ends before the body gives expired", async () => {
+    const redlock = new Redlock(fakeNodes());
+    redlock.observe(({ kind }) => kind === "acquired" && block());
+    const body = vi.fn();
+    const error = caught(redlock.using("orders", 1000, body));
+    await vi.advanceTimersByTimeAsync(100);
     expect(await error).toMatchObject({ code: "expired" });
+    expect(body).not.toHaveBeenCalled();
   });
 });

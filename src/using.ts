@@ -1,7 +1,8 @@
 /** Implements `using`: the body starts only while the lock is held, and the lock is always released. */
 import { type Resources, targetFrom, targetText } from "./arguments.ts";
+import type { Ending } from "./core/lease.ts";
 import { misuse, RedlockError } from "./errors.ts";
-import { overError } from "./failures.ts";
+import { endingMessage, overError } from "./failures.ts";
 import { Lock, unclearTokenError } from "./lock.ts";
 import { resourcesOf, type Target } from "./ports/command.ts";
 import { AsyncStack } from "./runtime/system.ts";
@@ -36,40 +37,48 @@ export async function useLock<Result>(
 }
 
 /**
- * Runs the body without releasing the lock.
+ * Runs the body without releasing the lock. A caller retries by the code, so `lost` alone says that the body has started.
  * @throws the body's error, with the loss of the lock as its `cause` if it has none.
- * @throws RedlockError `lost` or `expired` if the lock ended before the body started or, with `failIfLost`, returned.
+ * @throws RedlockError `expired` if the lock ended before the body started.
+ * @throws RedlockError `lost` if the body failed for the end of its lock or, with `failIfLost`, outlasted it.
  */
 async function runUnderLock<Result>(
   lock: Lock,
   body: LockBody<Result>,
   { failIfLost }: BodyOptions,
 ): Promise<Result> {
+  const { signal } = lock;
+  if (lossOf(lock) !== undefined) throw overError("expired", lock.resource, lock.votes);
+  let result: Result;
   try {
-    const { signal } = lock;
-    const overAlready = lossOf(lock);
-    if (overAlready !== undefined) throw overAlready;
-    const result = await body(signal, lock);
-    const loss = failIfLost ? lossOf(lock) : undefined;
-    if (loss !== undefined) throw loss;
-    return result;
+    result = await body(signal, lock);
   } catch (error) {
+    const { ending } = lock;
+    // The signal's reason and the error of `extend` may be `expired` or `aborted`.
+    if (ending !== undefined && error instanceof RedlockError && error.code !== "lost")
+      throw lostError(lock, ending, error);
     attachLoss(error, lossOf(lock));
     throw error;
   }
+  const loss = failIfLost ? lossOf(lock) : undefined;
+  if (loss !== undefined) throw loss;
+  return result;
 }
 
 /** The error for a lost or expired lock; `undefined` if it is held, released or transferred. */
 function lossOf(lock: Lock): RedlockError | undefined {
   const { ending } = lock;
-  if (ending !== "lost" && ending !== "expired") return undefined;
-  return overError(ending, lock.resource, lock.votes);
+  return ending === "lost" || ending === "expired" ? lostError(lock, ending) : undefined;
+}
+
+function lostError({ resource, votes }: Lock, ending: Ending, cause?: unknown): RedlockError {
+  return new RedlockError("lost", endingMessage(ending, resource, votes), { resource, votes, cause });
 }
 
 function attachLoss(error: unknown, loss: RedlockError | undefined): void {
   if (loss === undefined || !(error instanceof Error)) return;
-  // The body rethrew its signal's abort reason.
-  if (error instanceof RedlockError && error.code === loss.code) return;
+  // The error already reports the loss, or the body has never started.
+  if (error instanceof RedlockError && (error.code === "lost" || error.code === "expired")) return;
   // Assignment would throw if the error is frozen or `cause` is a getter.
   if (error.cause === undefined) Reflect.set(error, "cause", loss);
 }

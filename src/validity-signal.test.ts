@@ -86,6 +86,6 @@ describe.each(Object.entries(ENTRY_POINTS))("a frozen signal of %s", (name, usin
 
     const expired = expect.objectContaining({ code: "expired" }) as unknown;
     expect(seen).toEqual(["event", true, expired, expired]);
-    expect(outcome).toEqual(expired);
+    expect(outcome).toMatchObject({ code: "lost" });
   });
 });

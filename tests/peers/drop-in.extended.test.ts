@@ -404,7 +404,7 @@ describe("faults", () => {
         return once(signal, "abort");
       },
     );
-    expect(await failureOf(using)).toMatchObject({ code: "expired" });
+    expect(await failureOf(using)).toMatchObject({ code: "lost" });
   });
 });
 

@@ -107,7 +107,7 @@ describe("using", () => {
     });
     await vi.advanceTimersByTimeAsync(2000);
     expect(await failing).toBe(bodyError);
-    expect(bodyError.cause).toMatchObject({ code: "expired" });
+    expect(bodyError.cause).toMatchObject({ code: "lost" });
     expect(endedAfterMs).toBeLessThanOrEqual(988 + 51);
   });
 });

@@ -13,7 +13,7 @@ test("an order is not shipped if the masters become unreachable during packing",
   const warehouse = { pack: vi.fn(), ship: vi.fn() };
 
   warehouse.pack.mockImplementationOnce(() => cluster.inject(cutLink("W1", ["A", "B", "C"])));
-  await expect(shipOrder(redlock, warehouse)).rejects.toMatchObject({ code: "expired" });
+  await expect(shipOrder(redlock, warehouse)).rejects.toMatchObject({ code: "lost" });
   expect(warehouse.pack).toHaveBeenCalledOnce();
   expect(warehouse.ship).not.toHaveBeenCalled();
 

@@ -38,7 +38,7 @@ export class ResourceLockedError extends Error {
 export class ExecutionError extends Error {
   override name = "ExecutionError";
   readonly attempts: ExecutionResult["attempts"];
-  /** The reason for the failure. redlock 5 does not have this field. */
+  /** The reason for the failure. redlock 5 does not have this field. From `using`, only `lost` means that the routine has started. */
   readonly code?: RedlockErrorCode | undefined;
 
   // oxlint-disable-next-line max-params -- The first two are those of redlock 5.

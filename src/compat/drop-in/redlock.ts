@@ -208,19 +208,23 @@ export class Redlock extends EventEmitter {
     const lock = await this.acquire(resources, duration, settings);
     const signal = keepAlive(lock, duration, settings);
     let result: Result;
+    let hasStarted = false;
     renewingCount += 1;
     try {
       signal.throwIfAborted();
+      hasStarted = true;
       result = await routine(signal);
       signal.throwIfAborted();
     } catch (error) {
       // A failed release must not hide this error. Unconfirmed deletes are repeated in the background.
       await this.release(lock, { ...settings, retryCount: 0 }).catch(() => undefined);
-      throw error;
+      throw hasStarted && error === signal.reason ? asLost(error) : error;
     } finally {
       renewingCount -= 1;
     }
-    await lock.release();
+    await lock.release().catch((error: unknown) => {
+      throw asLost(error);
+    });
     return result;
   }
 
@@ -232,6 +236,12 @@ export class Redlock extends EventEmitter {
     for (const client of this.clients) linkOf(client).abandonDeletes();
     timersOf(this).close();
   }
+}
+
+/** A caller retries by the code, so `lost` alone says that the routine has started. */
+function asLost(error: unknown): unknown {
+  if (!(error instanceof ExecutionError) || error.code === "lost") return error;
+  return new ExecutionError(error.message, error.attempts, "lost", error.cause);
 }
 
 /** Extends the lock until its lease ends. The signal aborts if it ends by anything but a release. */
