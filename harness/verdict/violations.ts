@@ -1,4 +1,5 @@
 /** Extracts and ranks the violations of a run. A *violation* is all the evidence of one checker. */
+import { isOfLogs } from "../model/history/history.ts";
 import type { Evidence } from "./checker.ts";
 import { CHECKER_NAMES, type CheckerId, propertyOf } from "../model/checker-name.ts";
 import { SEVERITIES, SEVERITY_NOUNS } from "../model/severity.ts";
@@ -36,11 +37,14 @@ export function unexpectedViolations(run: Pick<RunResult, "checkers">): readonly
 }
 
 /** Each distinct code of the run's evidence with its kind, worst first: `lease-overlap (a bug)`. */
-export function evidenceKinds(run: Pick<RunResult, "checkers">): readonly string[] {
+export function evidenceKinds(
+  run: Pick<RunResult, "checkers"> & Partial<Pick<RunResult, "header">>,
+): readonly string[] {
+  const nouns = isOfLogs(run.header) ? { ...SEVERITY_NOUNS, limit: "cause unknown" } : SEVERITY_NOUNS;
   const evidence = violationsOf(run).flatMap((violation) => violation.evidence);
   return SEVERITIES.flatMap((severity) => {
     const codes = evidence.flatMap((one) => (one.severity === severity ? (one.code ?? []) : []));
-    return [...new Set(codes)].map((code) => `${code} (${SEVERITY_NOUNS[severity]})`);
+    return [...new Set(codes)].map((code) => `${code} (${nouns[severity]})`);
   });
 }
 

@@ -73,6 +73,21 @@ describe("redlock-lab check", () => {
     expect(out.replaceAll(/\s+/g, " ")).toContain("The lab checked whether critical sections never overlap.");
   });
 
+  test("a fenced overlap in a log is reported without a cause", async () => {
+    const marks = [
+      { host: "a", time: 0, lock: "enter", token: 1 },
+      { host: "b", time: 220, lock: "enter", token: 2 },
+      { host: "a", time: 378, lock: "leave", wrote: null },
+      { host: "b", time: 590, lock: "leave", wrote: 1 },
+    ].map((mark) => ({ ...mark, time: new Date(Date.UTC(2027, 0, 1) + mark.time), resource: "account" }));
+    writeFileSync(join(cwd, "fenced.log"), marks.map((mark) => JSON.stringify(mark)).join("\n"));
+    const { exitCode, out } = await check("fenced.log");
+
+    expect(exitCode).toBe(0);
+    expect(out.replaceAll(/\s+/g, " ")).toMatch(/Two holders worked at once.+Logs cannot show why/);
+    expect(out.replaceAll(/\s+/g, " ")).not.toMatch(/no bug|a limit/);
+  });
+
   test("without a run folder, every violation in a history counts", async () => {
     const { exitCode, out } = await check("bad.jsonl");
 

@@ -181,3 +181,15 @@ releaseTest("a lock without timeouts is told why it failed, and what lets the ot
   expect(flowing).toContain("To test cases 3 to 5, give each command a timeout");
   expect(flowing).not.toMatch(/settling:|W1#1/);
 });
+
+test("a lock on three of the five servers is told to use --nodes 3, which gives every case a verdict", async () => {
+  const source = readFileSync(quorumLock(), "utf8").replace("urls.map(", "urls.slice(0, 3).map(");
+  const strategy = write("three-of-five.mjs", source);
+
+  expect((await answerFor(strategy)).flowing).toContain(
+    "only 3 of the lab's 5 servers. Run it again with --nodes 3.",
+  );
+  expect((await answerFor(strategy, "--nodes", "3")).flowing).not.toMatch(
+    /no verdict|lucky timing|--nodes 3\./,
+  );
+});

@@ -44,6 +44,10 @@ export function oncePerHistory<Derived>(
  */
 export const hasCalls = (header: HistoryHeader | undefined): boolean => header?.evidence !== "sections";
 
+/** Whether the history was made from a service's logs. They show neither its lock's keys nor its pauses. */
+export const isOfLogs = (header: HistoryHeader | undefined): boolean =>
+  !hasCalls(header) && header?.scenario === "log";
+
 /** Worker events this close may have happened in either order. It is 0 with a shared clock. */
 export function workersApartMs({ header }: History): number {
   return 2 * (header.workerStampUncertaintyMs ?? 0);

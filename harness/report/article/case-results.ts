@@ -109,7 +109,8 @@ export function seenIn(runs: readonly RunResult[], articleCase: ArticleCase, var
   const [worst = NOT_RUN] = runs
     .filter((run) => run.scenario === articleCase.scenario && run.variant === variant)
     .map((run): Seen => {
-      const seen = { ...(harmIn(run, articleCase) ?? withoutHarm(run, articleCase)), runId: runFolder(run) };
+      const plain = harmIn(run, articleCase) ?? withoutHarm(run, articleCase);
+      const seen = { ...withRemedy(plain, run, runs), runId: runFolder(run) };
       return hasLabTokens(run) ? { ...seen, isOfLabTokens: true } : seen;
     })
     .toSorted((left, right) => STANDINGS.indexOf(left.standing) - STANDINGS.indexOf(right.standing));
@@ -155,6 +156,16 @@ function harmIn(run: RunResult, articleCase: ArticleCase): Seen | undefined {
     findings.some(({ severity }) => severity === "bug") &&
     !findings.some(({ code }) => traitsOf(code).inArticle === "cause");
   return { standing: isOtherBug ? "defect" : "harmed", text };
+}
+
+/** A case aims its faults at a majority of the lab's servers, and so can miss a lock that uses only some of them. */
+function withRemedy(seen: Seen, { header }: RunResult, runs: readonly RunResult[]): Seen {
+  if (seen.standing !== "undecided" || header === undefined) return seen;
+  const keys = runs.flatMap(({ events }) => events.filter((event) => event.kind === "key-set"));
+  const usedCount = new Set(keys.map(({ node }) => node)).size;
+  if (usedCount === 0 || usedCount >= header.nodes.length) return seen;
+  const used = `The lock uses only ${usedCount} of the lab's ${header.nodes.length} servers.`;
+  return { ...seen, why: `${used} Run it again with --nodes ${usedCount}.` };
 }
 
 function withoutHarm(run: RunResult, articleCase: ArticleCase): Seen {

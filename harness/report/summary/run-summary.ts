@@ -3,6 +3,7 @@ import { acceptedIn, unusedAcceptances } from "../accepted-text.ts";
 import { lowerFirst } from "../../model/letter-case.ts";
 import type { Situation } from "../../model/faults/situations.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
+import { isOfLogs } from "../../model/history/history.ts";
 import { listText } from "../../model/list-text.ts";
 import { isForeignLock, lockLibraryOf } from "../../model/locks/libraries.ts";
 import type { Renewal } from "../../model/locks/renewal.ts";
@@ -56,6 +57,9 @@ const scenariosOf = (runs: Runs): readonly string[] => distinct(runs.map(({ scen
 const isBuiltInLock = ({ plan }: RunResult): boolean => plan !== undefined && !isForeignLock(plan.strategy);
 const isMutant = ({ plan }: RunResult): boolean => plan?.strategy.startsWith("mutant:") === true;
 const isService = ({ scenario, header }: RunResult): boolean => workloadViewOf(header).isChaosRun(scenario);
+const LOGGED_OVERLAP_TEXT =
+  "Two holders worked at once, and only the fence protected the data. Logs cannot show why: a holder may have paused, or worked without its lock. `redlock-lab chaos` can find the cause.";
+
 /** A user's log or history: the lab did not run it, and knows neither its servers nor its faults. */
 const isLog = (run: RunResult): boolean =>
   run.plan === undefined && !isService(run) && !run.events.some(({ kind }) => kind === "fault-applied");
@@ -233,8 +237,13 @@ function detailedRows(runs: Runs, exposure: Exposure | undefined): OutcomeRows {
   const renewal = renewalOf(runs, exposure);
   if (runs.every(isLog)) {
     const survived = ["Only what happened in the recording. The lab injected no fault."];
-    const allowed = runs.flatMap(findingsOf).filter(({ code }) => !isOfLateHolder(code));
-    return { survived, open: [...allowed.map((finding) => `${headlineText(finding)}.`), LATE_HOLDER_TEXT] };
+    const findings = runs.flatMap(findingsOf);
+    const allowed = findings.filter(({ code }) => !isOfLateHolder(code));
+    const hasOverlap = runs.some(
+      (run) => isOfLogs(run.header) && evidenceOfChecker(run, "actual").length > 0,
+    );
+    const overlap = hasOverlap ? LOGGED_OVERLAP_TEXT : LATE_HOLDER_TEXT;
+    return { survived, open: [...allowed.map((finding) => `${headlineText(finding)}.`), overlap] };
   }
   const hasRedis = runs.some(({ header }) => header !== undefined && isRedis(header));
   const faults = faultTable({
