@@ -2,7 +2,7 @@
 # Each install_* function fills $staged, which is renamed into place once its program runs. They are called in
 # conditions, where `set -e` has no effect, so every step checks its own result.
 
-readonly SERVER_NAMES=(redis-8.8 valkey-9.1 twemproxy postgres etcd zookeeper docker compose chromium go python maven spin)
+readonly SERVER_NAMES=(redis-8.8 valkey-9.1 twemproxy postgres etcd zookeeper docker compose chromium go python maven spin promtool)
 # PostgreSQL refuses to run as root, other users cannot read root's cache, and conda-forge's build cannot be moved later.
 readonly ROOT_POSTGRES=/var/cache/redlock-lab/postgres
 readonly GO_MINOR_MIN=27
@@ -41,6 +41,7 @@ works() {
     python) [ -d "$2" ] && has_python ;;
     maven) [ -d "$2" ] && has_maven ;;
     spin) "$2/bin/spin" -V ;;
+    promtool) "$2/bin/promtool" --version ;;
   esac >/dev/null 2>&1
 }
 
@@ -50,6 +51,7 @@ install_server() {
     valkey-9.1) install_from_conda valkey-server=9.1.0 ;;
     twemproxy) link_from_path nutcracker || unpack_debian_programs nutcracker nutcracker ;;
     spin) link_from_path spin || unpack_debian_programs spin spin ;;
+    promtool) link_from_path promtool || unpack_debian_programs prometheus promtool ;;
     chromium) { has chromium || install_debian_packages chromium fonts-liberation; } && link_from_path chromium ;;
     *) "install_$1" ;;
   esac
@@ -68,6 +70,7 @@ remedy_for() {
     compose) echo "Docker Compose (the docker compose plugin, or Debian's docker-compose) and $micromamba" ;;
     chromium) echo "Chromium, with chromium on the PATH (Debian: chromium)" ;;
     spin) echo "Spin, with spin on the PATH (Debian and Homebrew: spin)" ;;
+    promtool) echo "Prometheus, with promtool on the PATH (Debian and Homebrew: prometheus)" ;;
     go) echo "Go 1.$GO_MINOR_MIN or newer (https://go.dev/dl)" ;;
     python) echo "Python 3.15 or newer with venv, as python3 on the PATH" ;;
     maven) echo "Maven 3.10 or newer and JDK 25 or newer, with mvn and javac on the PATH" ;;

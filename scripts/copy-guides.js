@@ -1,6 +1,6 @@
-// Copies the pages that src/README.md names into src/ while the coordinator is packed. They also link to pages of
-// the lab, which are not in that package, so those links become plain text.
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+// Copies the recipes, and the pages that src/README.md names, into src/ while the coordinator is packed. The pages also
+// link to pages of the lab, which are not in that package, so those links become plain text.
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
 
 const root = join(import.meta.dirname, "..");
@@ -15,3 +15,5 @@ for (const guide of guides) {
   mkdirSync(dirname(join(root, "src", guide)), { recursive: true });
   writeFileSync(join(root, "src", guide), page);
 }
+
+cpSync(join(root, "examples/recipes"), join(root, "src/examples/recipes"), { recursive: true });

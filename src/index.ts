@@ -27,7 +27,7 @@ export {
 } from "./fencing/postgres.ts";
 export { createRedisCounter, type RedisCounter } from "./fencing/redis-counter.ts";
 export type { FencedLock, Lock, Release, ReleaseKind } from "./lock.ts";
-export { createMemoryNodes } from "./memory-nodes.ts";
+export { createMemoryNodes, type MemoryNode } from "./memory-nodes.ts";
 export type {
   AcquireOptions,
   FencedAcquireOptions,

@@ -24,6 +24,36 @@ describe("createMemoryNodes", () => {
     await (await yours.acquire(["orders", "stock"], 10_000)).release();
   });
 
+  test("a stopped majority is unavailable, and comes back with its keys", async () => {
+    const nodes = createMemoryNodes();
+    const [mine, yours] = [new Redlock(nodes), new Redlock(nodes)];
+    await mine.acquire("orders", 10_000);
+
+    for (const node of nodes.slice(0, 2)) node.stop();
+    await yours.acquire("stock", 10_000);
+    nodes[2]!.stop();
+    expect(await caught(yours.acquire("invoices", 10_000))).toMatchObject({ code: "unavailable" });
+
+    for (const node of nodes) node.start();
+    expect(await caught(yours.acquire("orders", 10_000))).toMatchObject({ code: "contended" });
+    await yours.acquire("invoices", 10_000);
+  });
+
+  test("a lock is lost with the keys of a majority, and tokens still grow", async () => {
+    const nodes = createMemoryNodes();
+    const redlock = new Redlock(nodes);
+    const tokens: bigint[] = [];
+    const useWhileLosing = (count: number) =>
+      redlock.using("orders", 1000, { fencing: true }, (_, lock) => {
+        tokens.push(lock.fencingToken);
+        for (const node of nodes.slice(0, count)) node.loseKeys();
+      });
+
+    expect(await caught(useWhileLosing(3))).toMatchObject({ code: "lost" });
+    await useWhileLosing(2);
+    expect(tokens[1]).toBeGreaterThan(tokens[0]!);
+  });
+
   test("fake timers advance both the deadline and the keys' expiry", async () => {
     const nodes = createMemoryNodes(3);
     const [mine, yours] = [new Redlock(nodes), new Redlock(nodes)];

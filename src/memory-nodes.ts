@@ -19,6 +19,18 @@ import { systemClock } from "./runtime/system.ts";
 const COUNT_MAX = 26;
 const CODE_OF_A = 65;
 
+const STOPPED = "the test has stopped this node";
+
+/** A node in memory, which a test can make fail. */
+export interface MemoryNode extends LockNode {
+  /** Takes the node down. It keeps its keys, which go on expiring. */
+  stop(): void;
+  /** Brings the node back. */
+  start(): void;
+  /** Deletes its keys. It has no quarantine, so it votes again at once. */
+  loseKeys(): void;
+}
+
 /**
  * Creates in-memory nodes for tests. Coordinators that share them contend, and keys survive `close()`. Expiry follows
  * `process.hrtime`, which fake timers can control.
@@ -27,11 +39,11 @@ const CODE_OF_A = 65;
  * @example
  * const redlock = new Redlock(createMemoryNodes(3));
  */
-export function createMemoryNodes(count = 5): readonly LockNode[] {
+export function createMemoryNodes(count = 5): readonly MemoryNode[] {
   if (!Number.isInteger(count) || count < 1 || count > COUNT_MAX) {
     throw misuse(`createMemoryNodes takes a whole number of nodes from 1 to ${String(COUNT_MAX)}`);
   }
-  return Array.from({ length: count }, (_, index) => new MemoryNode(String.fromCharCode(CODE_OF_A + index)));
+  return Array.from({ length: count }, (_, index) => new MapNode(String.fromCharCode(CODE_OF_A + index)));
 }
 
 /** A lock key in memory. */
@@ -40,15 +52,27 @@ export interface Key {
   readonly expiresAtMs: number;
 }
 
-/** Never loses keys, so it needs no restart guard. */
-class MemoryNode implements LockNode {
+class MapNode implements MemoryNode {
   readonly name: string;
   readonly #keys = new Map<string, Key>();
   /** The counter of fencing tokens. */
   #count = 0;
+  #isStopped = false;
 
   constructor(name: string) {
     this.name = name;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  start(): void {
+    this.#isStopped = false;
+  }
+
+  loseKeys(): void {
+    this.#keys.clear();
   }
 
   send(command: SentCommand, _untilMs: number, settle: (reply: NodeReply) => void): void {
@@ -57,6 +81,7 @@ class MemoryNode implements LockNode {
   }
 
   look(resource: string): Promise<NodeLook> {
+    if (this.#isStopped) return Promise.resolve({ kind: "unknown", node: this.name, cause: STOPPED });
     const key = liveKey(this.#keys, resource, systemClock.nowMs());
     if (key === undefined) return Promise.resolve({ kind: "missing", node: this.name });
     const leftMs = key.expiresAtMs - systemClock.nowMs();
@@ -73,6 +98,7 @@ class MemoryNode implements LockNode {
   }
 
   #run(command: SentCommand): NodeReply {
+    if (this.#isStopped) return { kind: "unknown", cause: STOPPED, mayHaveRun: false };
     const isLockCommand =
       command.kind === "acquire" || command.kind === "extend" || command.kind === "delete";
     if (!isLockCommand) return GRANTED;

@@ -1,7 +1,9 @@
 import { MeterProvider, MetricReader } from "@opentelemetry/sdk-metrics";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { caught } from "./caught.fixture.ts";
 import type { RedlockEvent } from "./diagnostics/events.ts";
 import { fakeNodes } from "./fake-node.fixture.ts";
+import { createMemoryNodes } from "./memory-nodes.ts";
 import { type MetricsOptions, recordMetrics } from "./opentelemetry.ts";
 import { Redlock } from "./redlock.ts";
 
@@ -84,6 +86,26 @@ describe("recordMetrics", () => {
     expect(series).not.toHaveProperty(["redlock.acquire.attempts aborted"]);
   });
 
+  test("counters start at 0, the gauge follows the nodes, and each loss counts once", async () => {
+    const { meter, read } = metered();
+    const nodes = createMemoryNodes(3);
+    const redlock = new Redlock(nodes);
+    recordMetrics(redlock, meter);
+    expect(await read()).toMatchObject({
+      "redlock.node.losses A": 0,
+      "redlock.hold.losses lost": 0,
+      "redlock.acquire.failures unavailable": 0,
+      "redlock.nodes.voting": 3,
+    });
+
+    const loseKeys = () => nodes.forEach((node) => node.loseKeys());
+    await caught(redlock.using("orders", 1000, loseKeys));
+    await caught(redlock.using("orders", 1000, (_, lock) => (loseKeys(), lock.extend(1000))));
+    nodes[0]!.stop();
+
+    expect(await read()).toMatchObject({ "redlock.hold.losses lost": 2, "redlock.nodes.voting": 2 });
+  });
+
   test("node events are counted per node", async () => {
     const { read, emit } = recording();
     emit({ kind: "orphaned", count: 2 });
@@ -99,7 +121,9 @@ describe("recordMetrics", () => {
       code: "lost",
       votes: [],
     });
-    expect(await read()).toEqual({
+    const risen = Object.entries(await read()).filter(([, value]) => value !== 0);
+    expect(Object.fromEntries(risen)).toEqual({
+      "redlock.nodes.configured": 3,
       "redlock.orphans": 2,
       "redlock.node.quarantines A": 1,
       "redlock.node.losses B": 1,
@@ -159,6 +183,8 @@ function recording(options: MetricsOptions = {}) {
   const { meter, read } = metered();
   let emit: (event: RedlockEvent) => void = () => undefined;
   const redlock = {
+    nodeNames: ["A", "B", "C"],
+    countVoters: () => Promise.reject(new Error("closed")),
     observe: (observer: (event: RedlockEvent) => void) => {
       emit = observer;
       return () => undefined;

@@ -16,6 +16,7 @@ interface Meter {
   readonly createHistogram: (name: string, options: InstrumentOptions) => Histogram;
   readonly createCounter: (name: string, options: InstrumentOptions) => Counter;
   readonly createUpDownCounter: (name: string, options: InstrumentOptions) => Counter;
+  readonly createObservableGauge: (name: string, options: InstrumentOptions) => Gauge;
 }
 
 interface InstrumentOptions {
@@ -34,7 +35,21 @@ interface Counter {
   readonly add: (value: number, attributes: Attributes) => void;
 }
 
+type GaugeCallback = (result: { readonly observe: (value: number) => void }) => void | Promise<void>;
+
+interface Gauge {
+  readonly addCallback: (callback: GaugeCallback) => void;
+  readonly removeCallback: (callback: GaugeCallback) => void;
+}
+
+type Measured = Pick<Redlock, "observe" | "nodeNames" | "countVoters">;
+
+const ACQUIRE_FAILURES = ["contended", "unavailable", "expired", "lost", "aborted", "misuse"];
+const EXTENSION_OUTCOMES = ["extended", "expired", "lost", "aborted", "misuse"];
+
 interface Instruments {
+  readonly failures: Counter;
+  readonly losses: Counter;
   readonly wait: Histogram;
   readonly attempts: Histogram;
   readonly extensions: Counter;
@@ -55,12 +70,10 @@ interface Instruments {
  * @example
  * const stop = recordMetrics(redlock, metrics.getMeter("billing"));
  */
-export function recordMetrics(
-  redlock: Pick<Redlock, "observe">,
-  meter: Meter,
-  { groupOf }: MetricsOptions = {},
-): () => void {
+export function recordMetrics(redlock: Measured, meter: Meter, { groupOf }: MetricsOptions = {}): () => void {
   const instruments = instrumentsOf(meter);
+  startAtZero(instruments, redlock.nodeNames);
+  const stopGauges = observeNodes(redlock, meter);
   /** The group of each counted lock, by owner value. Locks acquired before recording began are not counted. */
   const held = new Map<string, string | undefined>();
   const attributesOf = (group: string | undefined): Attributes =>
@@ -76,8 +89,43 @@ export function recordMetrics(
   });
   return () => {
     stop();
+    stopGauges();
     for (const group of held.values()) instruments.held.add(-1, attributesOf(group));
     held.clear();
+  };
+}
+
+/** A series that first appears at 1 has never risen, so an alert would miss its first event. */
+function startAtZero(instruments: Instruments, nodes: readonly string[]): void {
+  const { failures, losses, extensions, orphans, quarantines, nodeLosses, nodeWarnings } = instruments;
+  for (const code of ACQUIRE_FAILURES) failures.add(0, { "redlock.outcome": code });
+  for (const outcome of EXTENSION_OUTCOMES) extensions.add(0, { "redlock.outcome": outcome });
+  for (const ending of ["lost", "expired"]) losses.add(0, { "redlock.ending": ending });
+  orphans.add(0, {});
+  for (const counter of [quarantines, nodeLosses, nodeWarnings])
+    for (const node of nodes) counter.add(0, { "redlock.node": node });
+}
+
+/**
+ * Asks the nodes at each collection. Events would not do: an idle client learns of no quarantine, and of no frozen server.
+ * @returns a function that stops it.
+ */
+function observeNodes(redlock: Measured, meter: Meter): () => void {
+  const gaugeOf = (name: string, description: string): Gauge =>
+    meter.createObservableGauge(`redlock.nodes.${name}`, { description, unit: "{node}" });
+  const configured = gaugeOf("configured", "Nodes in the client's list");
+  const voting = gaugeOf("voting", "Nodes that can vote");
+  const readConfigured: GaugeCallback = (result) => result.observe(redlock.nodeNames.length);
+  const readVoting: GaugeCallback = async (result) => {
+    // Only a closed coordinator rejects.
+    const count = await redlock.countVoters().catch(() => undefined);
+    if (count !== undefined) result.observe(count);
+  };
+  configured.addCallback(readConfigured);
+  voting.addCallback(readVoting);
+  return () => {
+    configured.removeCallback(readConfigured);
+    voting.removeCallback(readVoting);
   };
 }
 
@@ -87,6 +135,9 @@ function instrumentsOf(meter: Meter): Instruments {
   const count = (name: string, unit: string, description: string): Counter =>
     meter.createCounter(`redlock.${name}`, { description, unit });
   return {
+    // These two have no group of resources, because the series of a group cannot exist before its first event.
+    failures: count("acquire.failures", "{acquire}", "Acquires that failed"),
+    losses: count("hold.losses", "{lock}", "Locks that ended before their release"),
     wait: milliseconds("acquire.duration", "Duration of acquire calls"),
     attempts: meter.createHistogram("redlock.acquire.attempts", {
       description: "Attempts per acquire",
@@ -125,6 +176,7 @@ function record(instruments: Instruments, event: RedlockEvent, attributes: Attri
       return;
     case "acquire-failed": {
       const withCode = { ...attributes, "redlock.outcome": event.code };
+      instruments.failures.add(1, { "redlock.outcome": event.code });
       instruments.wait.record(event.waitedMs, withCode);
       if (event.attemptCount !== undefined) instruments.attempts.record(event.attemptCount, withCode);
       return;
@@ -137,12 +189,15 @@ function record(instruments: Instruments, event: RedlockEvent, attributes: Attri
       return;
     case "ended": {
       const withEnding = { ...attributes, "redlock.ending": event.ending };
+      if (event.ending === "lost" || event.ending === "expired")
+        instruments.losses.add(1, { "redlock.ending": event.ending });
       instruments.hold.record(event.heldMs, withEnding);
       instruments.validityLeft.record(event.validityLeftMs, withEnding);
       instruments.quorumMargin.record(event.quorumMargin, attributes);
       return;
     }
     case "released":
+      if (event.hasFoundLoss === true) instruments.losses.add(1, { "redlock.ending": "lost" });
       instruments.release.record(event.tookMs, { ...attributes, "redlock.outcome": event.outcome });
       return;
     case "orphaned":

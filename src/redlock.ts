@@ -6,7 +6,7 @@ import { resourceFrom, type Resources, targetFrom, targetText } from "./argument
 import type { AcquireRequest, Attempt } from "./core/acquisition.ts";
 import { quarantineMsOf } from "./core/guard/guard-record.ts";
 import { acquireQueued, type QueuedOutcome } from "./core/queue/queueing.ts";
-import { awaitQuorum, trustFirstUse } from "./core/readiness.ts";
+import { awaitQuorum, countVoters, trustFirstUse } from "./core/readiness.ts";
 import type { Rules } from "./core/rules.ts";
 import { releaseTransfer, resume, type ResumeOutcome } from "./core/transfer.ts";
 import { Turns } from "./core/queue/turns.ts";
@@ -298,7 +298,7 @@ export class Redlock implements AsyncDisposable {
    * expires.
    * @returns the body's result.
    * @throws the body's error, with the loss of the lock, if any, as its `cause`.
-   * @throws RedlockError as `acquire` does; also `lost` or `expired` if the lock ended before the body returned, unless
+   * @throws RedlockError as `acquire` does: then the body never ran. `lost` if the lock ended before the body returned, unless
    *   `failIfLost` is false. That includes a loss that only the release finds.
    */
   using<Result>(resources: Resources, ttlMs: number, body: LockBody<Result>): Promise<Result>;
@@ -422,6 +422,27 @@ export class Redlock implements AsyncDisposable {
     const limitMs = readLimitMsFrom("inspect", options);
     this.#throwIfClosed();
     return inspectionFrom(name, await inspectNodes(this.#nodes, name, limitMs), this.#rules.quorum);
+  }
+
+  /** The names of the configured nodes. */
+  get nodeNames(): readonly string[] {
+    return this.#rules.nodeNames;
+  }
+
+  /**
+   * Counts the nodes that can vote now, with one round of `ready`. It resolves to 0 while the start-up probe refuses the
+   * nodes.
+   * @throws RedlockError `aborted` after `close`.
+   */
+  async countVoters(): Promise<number> {
+    this.#throwIfClosed();
+    try {
+      await this.#masters.check(0);
+    } catch (error) {
+      if (error instanceof RedlockError && error.code === "misuse") return 0;
+      throw error;
+    }
+    return await this.#driver.run(this.#afterFirstUse(countVoters(this.#rules)), { isInterruptible: true });
   }
 
   /** The number of deletes that were never confirmed. Their keys may remain until they expire. */

@@ -55,6 +55,12 @@ export function* awaitQuorum(
   }
 }
 
+/** Asks each node once. A slow node gets as long as in any acquire. */
+export function* countVoters(rules: Rules): Procedure<number> {
+  const { round } = yield* awaitQuorum(0, { ...rules, nodeTimeoutMs: quorumTimeoutMs(rules, Infinity) });
+  return round.isVetoed ? 0 : round.voterCount;
+}
+
 /** Includes time to connect. An unreachable node fails at once. */
 const TRUST_LIMIT_MS = 2000;
 

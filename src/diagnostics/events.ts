@@ -87,6 +87,8 @@ export type HoldEvent =
       readonly resource: string;
       readonly value: string;
       readonly outcome: "released" | "expired" | "unconfirmed";
+      /** Only the release has shown that the lock was lost, so `ended` said `released`. */
+      readonly hasFoundLoss?: true;
       readonly tookMs: number;
       readonly votes: readonly Vote[];
     };
@@ -275,9 +277,10 @@ export function observeRelease(
   const { value } = lease;
   const resource = targetText(lease);
   const startedAtMs = clock.nowMs();
-  const onOutcome = ({ kind: outcome, round }: ReleaseOutcome): void => {
+  const onOutcome = ({ kind: outcome, round, wasLost }: ReleaseOutcome): void => {
     const tookMs = clock.nowMs() - startedAtMs;
-    observers.emit({ kind: "released", resource, value, outcome, tookMs, votes: round.votes });
+    const loss = wasLost === true && { hasFoundLoss: wasLost };
+    observers.emit({ kind: "released", resource, value, outcome, ...loss, tookMs, votes: round.votes });
   };
   releasing.then(onOutcome, ignore);
 }

@@ -53,9 +53,17 @@ describe("the packed coordinator", () => {
 
   test("contains only code, types and documents", async () => {
     const needed =
-      /^package\/(package[.]json|(README|CHANGELOG)[.]md|LICENSE|docs\/.+[.]md|dist\/[^ ]+(?<![.](test|fixture))[.](c?js|d[.]c?ts))$/;
+      /^package\/(package[.]json|(README|CHANGELOG)[.]md|LICENSE|examples\/recipes\/[^/]+|docs\/.+[.]md|dist\/[^ ]+(?<![.](test|fixture))[.](c?js|d[.]c?ts))$/;
 
     expect((await project.files()).filter((file) => !needed.test(file))).toEqual([]);
+  });
+
+  test("includes the recipes and the alert rules", async () => {
+    const recipes = ["leader.mjs", "once-per-tick.mjs", "alerts.yml"];
+
+    expect(await project.files()).toEqual(
+      expect.arrayContaining(recipes.map((name) => `package/examples/recipes/${name}`)),
+    );
   });
 
   test("includes the documents that it names, without dead links", async () => {

@@ -80,7 +80,7 @@ function fakeDebian(redis = "echo 'Redis server v=7.0.15'"): string {
   fakeProgram(
     "dpkg-deb",
     `mkdir -p $3/usr/bin; cp ${server} $3/usr/bin/redis-check-rdb
-     for name in dockerd etcd nutcracker spin; do cp ${built} $3/usr/bin/$name; done`,
+     for name in dockerd etcd nutcracker spin promtool; do cp ${built} $3/usr/bin/$name; done`,
   );
   return built;
 }

@@ -20,6 +20,7 @@ const PROGRAMS = {
   chromium: "chromium",
   go: "go",
   spin: "spin",
+  promtool: "promtool",
 } as const;
 
 type ServerName = keyof typeof PROGRAMS;
