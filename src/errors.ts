@@ -5,8 +5,8 @@ import type { Vote } from "./ports/command.ts";
  * - `contended`: another client holds the resource on enough nodes.
  * - `unavailable`: too few nodes can vote, the token source failed, or this process has too many locks or callers.
  * - `expired`: the quorum left no validity time, or the lock passed its deadline.
- * - `lost`: a quorum can no longer hold the lock, or a transferred lock is gone. From `using`: its lock ended after the
- *   body had started.
+ * - `lost`: a quorum can no longer hold the lock, or a transferred lock is gone. From `using`: the body had
+ *   started, and then its lock ended or an inner lock failed.
  * - `aborted`: the signal aborted, the lock was released or transferred, or the coordinator was closed.
  * - `misuse`: an invalid argument or configuration.
  */

@@ -95,7 +95,7 @@ describe("recordMetrics", () => {
       "redlock.node.losses A": 0,
       "redlock.hold.losses lost": 0,
       "redlock.acquire.failures unavailable": 0,
-      "redlock.nodes.voting": 3,
+      "redlock.nodes.voting 1": 3,
     });
 
     const loseKeys = () => nodes.forEach((node) => node.loseKeys());
@@ -103,7 +103,18 @@ describe("recordMetrics", () => {
     await caught(redlock.using("orders", 1000, (_, lock) => (loseKeys(), lock.extend(1000))));
     nodes[0]!.stop();
 
-    expect(await read()).toMatchObject({ "redlock.hold.losses lost": 2, "redlock.nodes.voting": 2 });
+    expect(await read()).toMatchObject({ "redlock.hold.losses lost": 2, "redlock.nodes.voting 1": 2 });
+  });
+
+  test("each coordinator has its own gauges, and a collection leaves the first use alone", async () => {
+    const { meter, read } = metered();
+    recordMetrics(new Redlock(createMemoryNodes(1)), meter);
+    recordMetrics(new Redlock(createMemoryNodes(5), { restartGuard: { firstUse: "trust" } }), meter);
+
+    const series = await read();
+
+    expect(series).toMatchObject({ "redlock.nodes.voting 1": 1, "redlock.nodes.configured 2": 5 });
+    expect(series).not.toHaveProperty(["redlock.nodes.voting 2"]);
   });
 
   test("node events are counted per node", async () => {
@@ -123,7 +134,7 @@ describe("recordMetrics", () => {
     });
     const risen = Object.entries(await read()).filter(([, value]) => value !== 0);
     expect(Object.fromEntries(risen)).toEqual({
-      "redlock.nodes.configured": 3,
+      "redlock.nodes.configured 1": 3,
       "redlock.orphans": 2,
       "redlock.node.quarantines A": 1,
       "redlock.node.losses B": 1,

@@ -35,7 +35,9 @@ interface Counter {
   readonly add: (value: number, attributes: Attributes) => void;
 }
 
-type GaugeCallback = (result: { readonly observe: (value: number) => void }) => void | Promise<void>;
+type GaugeCallback = (result: {
+  readonly observe: (value: number, attributes: Attributes) => void;
+}) => void | Promise<void>;
 
 interface Gauge {
   readonly addCallback: (callback: GaugeCallback) => void;
@@ -43,6 +45,9 @@ interface Gauge {
 }
 
 type Measured = Pick<Redlock, "observe" | "nodeNames" | "countVoters">;
+
+/** The gauges of several coordinators on one meter must not overwrite each other. */
+const COORDINATOR_COUNTS = new WeakMap<Meter, number>();
 
 const ACQUIRE_FAILURES = ["contended", "unavailable", "expired", "lost", "aborted", "misuse"];
 const EXTENSION_OUTCOMES = ["extended", "expired", "lost", "aborted", "misuse"];
@@ -111,15 +116,18 @@ function startAtZero(instruments: Instruments, nodes: readonly string[]): void {
  * @returns a function that stops it.
  */
 function observeNodes(redlock: Measured, meter: Meter): () => void {
+  const number = (COORDINATOR_COUNTS.get(meter) ?? 0) + 1;
+  COORDINATOR_COUNTS.set(meter, number);
+  const attributes = { "redlock.coordinator": String(number) };
   const gaugeOf = (name: string, description: string): Gauge =>
     meter.createObservableGauge(`redlock.nodes.${name}`, { description, unit: "{node}" });
   const configured = gaugeOf("configured", "Nodes in the client's list");
   const voting = gaugeOf("voting", "Nodes that can vote");
-  const readConfigured: GaugeCallback = (result) => result.observe(redlock.nodeNames.length);
+  const readConfigured: GaugeCallback = (result) => result.observe(redlock.nodeNames.length, attributes);
   const readVoting: GaugeCallback = async (result) => {
     // Only a closed coordinator rejects.
     const count = await redlock.countVoters().catch(() => undefined);
-    if (count !== undefined) result.observe(count);
+    if (count !== undefined) result.observe(count, attributes);
   };
   configured.addCallback(readConfigured);
   voting.addCallback(readVoting);

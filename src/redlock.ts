@@ -431,18 +431,19 @@ export class Redlock implements AsyncDisposable {
 
   /**
    * Counts the nodes that can vote now, with one round of `ready`. It resolves to 0 while the start-up probe refuses the
-   * nodes.
+   * nodes. With `firstUse: "trust"` it resolves to `undefined` before the first call, whose trust it must not use up.
    * @throws RedlockError `aborted` after `close`.
    */
-  async countVoters(): Promise<number> {
+  async countVoters(): Promise<number | undefined> {
     this.#throwIfClosed();
+    if (this.#isFirstUse) return undefined;
     try {
       await this.#masters.check(0);
     } catch (error) {
       if (error instanceof RedlockError && error.code === "misuse") return 0;
       throw error;
     }
-    return await this.#driver.run(this.#afterFirstUse(countVoters(this.#rules)), { isInterruptible: true });
+    return await this.#driver.run(countVoters(this.#rules), { isInterruptible: true });
   }
 
   /** The number of deletes that were never confirmed. Their keys may remain until they expire. */

@@ -60,7 +60,7 @@ describe("a re-entrant coordinator", () => {
       expect(await tokens(["order"])).toEqual([5n, true]);
       expect(await tokens(["account"])).toEqual([501n, true]);
       expect(await tokens(["account", "order"])).toEqual([501n, true]);
-      expect((await caught(tokens(["order", "account"]))).code).toBe("misuse");
+      expect((await caught(tokens(["order", "account"]))).cause).toMatchObject({ code: "misuse" });
     });
   });
 

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { caught } from "./caught.fixture.ts";
 import { fakeNodes } from "./fake-node.fixture.ts";
@@ -231,11 +232,20 @@ describe("the code says whether the body has started", () => {
     ["returns too late", block],
     ["throws its signal's reason", (signal) => (block(), signal.throwIfAborted())],
     ["extends too late", (_, lock) => (block(), lock.extend(1000))],
+    ["waits with its signal", (signal) => (block(), delay(1, 0, { signal }))],
     ["extends after its own release", (_, lock) => lock.release().then(() => lock.extend(1000))],
   ])("a body that %s gives lost", async (_, body) => {
     const error = caught(new Redlock(fakeNodes()).using("orders", 1000, body));
     await vi.advanceTimersByTimeAsync(100);
     expect(await error).toMatchObject({ code: "lost", resource: "orders" });
+  });
+
+  test("a body whose inner lock is contended gives lost, with that cause", async () => {
+    const redlock = new Redlock(fakeNodes());
+    await redlock.acquire("stock", 1000);
+    const error = caught(redlock.using("orders", 1000, () => redlock.acquire("stock", 1000)));
+    await vi.advanceTimersByTimeAsync(100);
+    expect(await error).toMatchObject({ code: "lost", cause: { code: "contended", resource: "stock" } });
   });
 
   test("a lock that ends before the body gives expired", async () => {

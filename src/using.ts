@@ -1,6 +1,5 @@
 /** Implements `using`: the body starts only while the lock is held, and the lock is always released. */
 import { type Resources, targetFrom, targetText } from "./arguments.ts";
-import type { Ending } from "./core/lease.ts";
 import { misuse, RedlockError } from "./errors.ts";
 import { endingMessage, overError } from "./failures.ts";
 import { Lock, unclearTokenError } from "./lock.ts";
@@ -38,9 +37,9 @@ export async function useLock<Result>(
 
 /**
  * Runs the body without releasing the lock. A caller retries by the code, so `lost` alone says that the body has started.
- * @throws the body's error, with the loss of the lock as its `cause` if it has none.
+ * @throws the body's own error, with the loss of the lock as its `cause` if it has none.
  * @throws RedlockError `expired` if the lock ended before the body started.
- * @throws RedlockError `lost` if the body failed for the end of its lock or, with `failIfLost`, outlasted it.
+ * @throws RedlockError `lost` if the body failed because of any lock or, with `failIfLost`, outlasted its own.
  */
 async function runUnderLock<Result>(
   lock: Lock,
@@ -53,10 +52,7 @@ async function runUnderLock<Result>(
   try {
     result = await body(signal, lock);
   } catch (error) {
-    const { ending } = lock;
-    // The signal's reason and the error of `extend` may be `expired` or `aborted`.
-    if (ending !== undefined && error instanceof RedlockError && error.code !== "lost")
-      throw lostError(lock, ending, error);
+    if (isOfLocking(error, signal)) throw asLost(error, lock);
     attachLoss(error, lossOf(lock));
     throw error;
   }
@@ -67,18 +63,33 @@ async function runUnderLock<Result>(
 
 /** The error for a lost or expired lock; `undefined` if it is held, released or transferred. */
 function lossOf(lock: Lock): RedlockError | undefined {
-  const { ending } = lock;
-  return ending === "lost" || ending === "expired" ? lostError(lock, ending) : undefined;
+  const { ending, resource } = lock;
+  if (ending !== "lost" && ending !== "expired") return undefined;
+  const { votes } = lock;
+  return new RedlockError("lost", endingMessage(ending, resource, votes), { resource, votes });
 }
 
-function lostError({ resource, votes }: Lock, ending: Ending, cause?: unknown): RedlockError {
-  return new RedlockError("lost", endingMessage(ending, resource, votes), { resource, votes, cause });
+/** Such as the signal's reason, Node's `AbortError` for that reason, or the failure of an inner lock. */
+function isOfLocking(error: unknown, signal: AbortSignal): error is Error {
+  if (error instanceof RedlockError) return true;
+  return (
+    error instanceof Error && error.name === "AbortError" && signal.aborted && error.cause === signal.reason
+  );
+}
+
+function asLost(cause: Error, lock: Lock): RedlockError {
+  if (cause instanceof RedlockError && cause.code === "lost") return cause;
+  const { resource, votes } = lock;
+  const message =
+    lossOf(lock)?.message ??
+    `the work under the lock on "${resource}" had started, and then failed: ${cause.message}`;
+  return new RedlockError("lost", message, { resource, votes, cause });
 }
 
 function attachLoss(error: unknown, loss: RedlockError | undefined): void {
   if (loss === undefined || !(error instanceof Error)) return;
-  // The error already reports the loss, or the body has never started.
-  if (error instanceof RedlockError && (error.code === "lost" || error.code === "expired")) return;
+  // Its code already says whether the body has started.
+  if (error instanceof RedlockError) return;
   // Assignment would throw if the error is frozen or `cause` is a getter.
   if (error.cause === undefined) Reflect.set(error, "cause", loss);
 }

@@ -218,7 +218,7 @@ export class Redlock extends EventEmitter {
     } catch (error) {
       // A failed release must not hide this error. Unconfirmed deletes are repeated in the background.
       await this.release(lock, { ...settings, retryCount: 0 }).catch(() => undefined);
-      throw hasStarted && error === signal.reason ? asLost(error) : error;
+      throw hasStarted ? asLost(error) : error;
     } finally {
       renewingCount -= 1;
     }
