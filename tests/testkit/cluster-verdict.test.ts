@@ -78,7 +78,6 @@ describe("a spawned service", () => {
 
   test("goes on after its holder is killed", async () => {
     const cluster = await paymentsCluster();
-    await cluster.verdict();
 
     await cluster.inject(crashWorker("holder"));
 
@@ -176,6 +175,20 @@ describe("the test's own clients", () => {
 
     expect(failureOf(() => expect(verdict).toHaveNoBug())).toContain(reason);
     expect(failureOf(() => expect(verdict).not.toHaveNoBug())).toContain("inconclusive");
+  });
+
+  test.each([
+    [cutLink("holder", "B", { forMs: 50 }), "the lock does not use B"],
+    [cutLink("W3", "A", { forMs: 50, ...WHILE_HELD }), "W3 did not hold the lock then"],
+  ])("are inconclusive if a fault waits for the holder, and then misses it (%#)", async (fault, reason) => {
+    const { cluster, job } = await ownCluster();
+    await job("W1", async () => void (await cluster.inject(fault)));
+    await delay(100);
+    await job("W2");
+
+    const verdict = await cluster.verdict();
+
+    expect(failureOf(() => expect(verdict).toHaveNoBug())).toContain(reason);
   });
 
   test("are inconclusive without sections, and asked for the lock's key if they write another", async () => {

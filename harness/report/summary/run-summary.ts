@@ -58,7 +58,7 @@ const isBuiltInLock = ({ plan }: RunResult): boolean => plan !== undefined && !i
 const isMutant = ({ plan }: RunResult): boolean => plan?.strategy.startsWith("mutant:") === true;
 const isService = ({ scenario, header }: RunResult): boolean => workloadViewOf(header).isChaosRun(scenario);
 const LOGGED_OVERLAP_TEXT =
-  "Two holders worked at once, and only the fence protected the data. Logs cannot show why: a holder may have paused, or worked without its lock. `redlock-lab chaos` can find the cause.";
+  "Two holders worked at once. Logs cannot show why: a holder may have paused, or worked without its lock. `redlock-lab chaos` can find the cause.";
 
 /** A user's log or history: the lab did not run it, and knows neither its servers nor its faults. */
 const isLog = (run: RunResult): boolean =>

@@ -1,6 +1,6 @@
 /**
  * Injects a test's faults, and heals them. A fault that names the holder is aimed as in `chaos`: it waits for a lease, and is
- * tried again if that lease ends first. Any other fault comes at once, and missed-faults.ts says afterwards whether it hit.
+ * tried again if that lease ends first. Any other fault comes at once. missed-faults.ts says afterwards whether a fault had an effect.
  */
 import { ignoredFieldSentences } from "../../execution/backends/ignored-fields.ts";
 import { InterruptedError, UsageError } from "../../model/errors.ts";
@@ -12,7 +12,7 @@ import { noticeMsOf } from "../../modes/chaos/faults/injections.ts";
 import { pinnedOf } from "../../modes/chaos/faults/strike.ts";
 import type { ChaosRecord } from "../../modes/chaos/watching/record.ts";
 import { checkInjection, type Injection } from "../lab/fault-functions.ts";
-import { isGenerated } from "../lab/generated-faults.ts";
+import { isAimed, isGenerated } from "../lab/generated-faults.ts";
 import { refuseIgnored } from "../lab/ignored-options.ts";
 import type { ToxicInjection } from "../vitest/toxic.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
@@ -36,7 +36,7 @@ export class ClusterFaults {
   readonly #watch: ClusterWatch;
   /** A healed fault keeps its id, so that healing it again is harmless. */
   readonly #byId = new Map<string, InForce | "waiting" | "healed">();
-  /** For each fault that was not aimed and must have an effect: why it has had none so far. */
+  /** For each fault that must have an effect: why it has had none so far. */
   readonly #checks: (() => string | undefined)[] = [];
   readonly #holders: Holders;
   readonly #failures: unknown[] = [];
@@ -111,18 +111,31 @@ export class ClusterFaults {
     const isOptional = fault.kind !== "toxic" && isGenerated(fault);
     const { workers } = fault.kind === "toxic" ? fault : faultTargets(fault);
     const wantsHolder =
-      isOptional || workers.includes(HOLDER) || ("when" in injection && injection.when !== undefined);
-    if (holder === undefined && wantsHolder && fault.kind !== "toxic") return await this.#aim(id, fault);
+      (fault.kind !== "toxic" && isAimed(fault)) ||
+      workers.includes(HOLDER) ||
+      ("when" in injection && injection.when !== undefined);
+    if (holder === undefined && wantsHolder && fault.kind !== "toxic")
+      return await this.#aim(id, fault, isOptional);
     const worker = holder ?? (wantsHolder ? (await this.#holders.next(fault.kind, 0)).worker : undefined);
     await this.#applyNow(id, worker === undefined ? fault : withHolder(fault, worker), isOptional);
     return worker;
   }
 
-  async #aim(id: string, fault: Fault): Promise<string> {
+  async #aim(id: string, fault: Fault, isOptional: boolean): Promise<string> {
     const fromMs = this.#watch.nowMs();
     for (let missCount = 0; this.#watch.nowMs() < this.#watch.patienceEndsMs(fromMs); missCount++) {
       const target = await this.#holders.next(fault.kind, missCount);
-      if (await this.#strike(id, withHolder(fault, target.worker), target)) return target.worker;
+      const applied = {
+        fault: withHolder(fault, target.worker),
+        fromMs: this.#watch.nowMs(),
+        toMs: Infinity,
+      };
+      if (!(await this.#strike(id, applied.fault, target))) continue;
+      // The lease was live. But the fault may name another instance, or nodes that the lock does not use.
+      const struck = this.#byId.get(id);
+      const onEnd = isOptional ? undefined : this.#checkEffect(applied);
+      if (typeof struck === "object") void struck.ended?.then(onEnd);
+      return target.worker;
     }
     throw new UsageError(
       `The fault ${fault.kind} never hit a lock holder, because the lease had always just ended. Hold each lock for 10 ms or more.`,
@@ -168,18 +181,26 @@ export class ClusterFaults {
     const heal = await this.#begin(id, fault);
     if (fault.kind === "pause-worker") applied.fromMs = this.#watch.service.injections.pausedMs;
     let isOver: true | undefined;
-    let check = (): string | undefined => whyMissed(applied, this.#watch);
+    const onEnd = isOptional ? undefined : this.#checkEffect(applied);
     const forMs = lengthMsOf(fault);
     const last = async (): Promise<void> => {
       await instances.until(forMs, () => isOver);
-      applied.toMs = nowMs();
+      onEnd?.();
+      await heal();
+    };
+    this.#keep(id, { ending: last(), forMs, end: () => (isOver = true) });
+  }
+
+  /** Makes each verdict ask for the fault's effect. @returns the function to call when the fault ends. */
+  #checkEffect(applied: Applied): () => void {
+    let check = (): string | undefined => whyMissed(applied, this.#watch);
+    this.#checks.push(() => check());
+    return () => {
+      applied.toMs = this.#watch.nowMs();
       // What the service does after the fault shows nothing of its effect.
       const why = check();
       check = () => why && whyMissed({ ...applied, isLeaseOnly: true }, this.#watch);
-      await heal();
     };
-    if (!isOptional) this.#checks.push(() => check());
-    this.#keep(id, { ending: last(), forMs, end: () => (isOver = true) });
   }
 
   /** @returns the function that heals the fault. */

@@ -4,7 +4,12 @@ import { timeText } from "../../model/time-text.ts";
 import { keepCalm } from "../../modes/chaos/faults/calm.ts";
 import { MARGIN_MS, STEP_MS } from "../../modes/chaos/faults/pace.ts";
 import { evaluateChaos } from "../../modes/chaos/judging/verdict.ts";
-import { isGranted, isOfRenewedKind } from "../../modes/chaos/watching/leases.ts";
+import {
+  isGranted,
+  isOfRenewedKind,
+  leaseEndMs,
+  type ServiceLease,
+} from "../../modes/chaos/watching/leases.ts";
 import { type ChaosRecord, withRestartsEnded } from "../../modes/chaos/watching/record.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import type { ClusterFaults } from "./cluster-faults.ts";
@@ -14,6 +19,8 @@ import { type ServiceJudge, serviceVerdict } from "./service-verdict.ts";
 
 /** The time in which the nodes' reports of a command arrive. */
 const CATCH_UP_MS = 100;
+/** A service that prints lines has printed one this long after its first grant. */
+const FIRST_LINE_MS = 1000;
 const NO_LINES = `No instance reported a critical section, so the lab cannot see two holders. Let the service print {"lock":"enter","resource":"NAME"} and {"lock":"leave","resource":"NAME"}. In the test's own process, pass those objects to cluster.report().`;
 
 /** @throws UsageError if the lab cannot tell which key is the lock. */
@@ -64,30 +71,34 @@ async function awaitRecovery(watch: ClusterWatch, healedMs: number): Promise<rea
   const sinceMs = nowMs();
   const hasLocked = (): boolean =>
     leases.recent().some((lease) => isGranted(lease) && lease.activeMs > sinceMs);
-  const hasWorked = (): boolean =>
-    isRenewed ||
-    !instances.hasLines() ||
-    instances.logs.some(({ sections }) => (sections.at(-1)?.enter.afterMs ?? -1) > sinceMs);
-  // Without a fault, nothing else has waited for a second instance to get its turn.
-  const haveTwoWorked = (): boolean =>
-    !instances.hasLines() ||
-    isRenewed ||
-    new Set(
-      leases
-        .recent()
-        .filter(isGranted)
-        .map(({ worker }) => worker),
-    ).size > 1;
+  const isShown = (): boolean => hasLeader(watch) || printsNoLines(watch) || haveTwoWorked(watch, sinceMs);
   const isLate = (): boolean => nowMs() > watch.patienceEndsMs(sinceMs);
   const isIdle = (): boolean => !watch.live.instances.some((id) => instances.isRunning(id));
-  await instances.until(
-    Infinity,
-    () => (hasLocked() && hasWorked() && haveTwoWorked()) || isLate() || isIdle() || undefined,
-  );
+  await instances.until(Infinity, () => (hasLocked() && isShown()) || isLate() || isIdle() || undefined);
   if (hasLocked() || isIdle()) return [];
   return [
     `The service took no lock in ${timeText(nowMs() - sinceMs)} without a fault. Check that it uses REDIS_URL or REDIS_URLS, that it goes on after an error, and that it has work until the verdict.`,
   ];
+}
+
+/** A holder that keeps renewing may never give another one a turn. A fencing token's extension comes at once, and is no sign. */
+function hasLeader({ leases, service, nowMs }: ClusterWatch): boolean {
+  const isKept = (lease: ServiceLease): boolean => lease.activeMs - lease.firstMs > service.ttlMs / 5;
+  return leases.recent().some((lease) => lease.isRenewed && isKept(lease) && leaseEndMs(lease) > nowMs());
+}
+
+function printsNoLines({ instances, leases, nowMs }: ClusterWatch): boolean {
+  const firstMs = leases.all().find(isGranted)?.fromMs ?? Infinity;
+  return !instances.hasLines() && nowMs() > firstMs + FIRST_LINE_MS;
+}
+
+/** Whether a section has begun since then, and two instances have had a turn if there are two. */
+function haveTwoWorked({ instances }: ClusterWatch, sinceMs: number): boolean {
+  const working = instances.logs.filter(
+    ({ sections, openSections }) => sections.length + openSections.length > 0,
+  );
+  const isRecent = working.some(({ sections }) => (sections.at(-1)?.enter.afterMs ?? -1) > sinceMs);
+  return isRecent && working.length >= Math.min(2, instances.logs.length);
 }
 
 async function recordOf(watch: ClusterWatch, faults: ClusterFaults): Promise<ChaosRecord> {

@@ -1,5 +1,5 @@
 /**
- * Says whether a fault that was not aimed has had an effect. Suppose that a test pauses W1 while W2 holds the lock. No lease
+ * Says whether a fault has had an effect. Suppose that a test pauses W1 while W2 holds the lock. No lease
  * expires, so even a service without fencing passes. Such a run must be inconclusive.
  */
 import type { ToxicFault } from "../../execution/infra/proxy/link-faults.ts";

@@ -12,6 +12,16 @@ export function markedAsGenerated(fault: Fault): Fault {
   return fault;
 }
 
+const aimed = new WeakSet<Fault>();
+
+/** For `faults({ cluster: true })`: a cluster injects such a fault only while someone holds the lock. */
+export function markedAsAimed(fault: Fault): Fault {
+  aimed.add(fault);
+  return fault;
+}
+
+export const isAimed = (fault: Fault): boolean => aimed.has(fault);
+
 export const isGenerated = (fault: Fault): boolean => generated.has(fault);
 
 /** @param injected the faults as the test gave them. The plan has copies. */

@@ -4,6 +4,7 @@ import { type Fault, isLinkFault, isWorkerFault } from "../../model/faults/fault
 import { majorityOf } from "../../model/plan/lab-settings.ts";
 import type { FaultContext } from "../../modes/explore/schedules/generate-faults.ts";
 import { HOLDER } from "../cluster/holder-faults.ts";
+import { markedAsAimed } from "../lab/generated-faults.ts";
 
 /** Leaves the next holder time to work, on a busy machine too. */
 const TAKEOVER_MS = 500;
@@ -22,7 +23,7 @@ export function clusterFaults(possible: fc.Arbitrary<Fault>, context: FaultConte
     .tuple(majorities, fc.constantFrom("refuse", "lose"), pastLease)
     .map(([cut, how, forMs]): Fault => ({ kind: "cut-link", workers: [HOLDER], nodes: cut, how, forMs }));
   const others = possible.filter(fitsCluster).map(atHolder);
-  return fc.oneof(pauses, cuts, { arbitrary: others, weight: 2 });
+  return fc.oneof(pauses, cuts, { arbitrary: others, weight: 2 }).map(markedAsAimed);
 }
 
 /** A killed service does not come back, and the lab does not know the name of its key. */

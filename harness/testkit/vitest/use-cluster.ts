@@ -90,7 +90,7 @@ export interface Cluster extends AsyncDisposable {
   readonly report: (instance: string, line: SectionLine) => void;
   /**
    * Injects the faults in order. Each lasts until `heal` or the end of its duration. A fault waits until someone holds
-   * the lock if it names the worker `"holder"`, has `when: after(granted("holder"))`, or comes from `faults()`.
+   * the lock if it names the worker `"holder"`, has `when: after(granted("holder"))`, or comes from `faults({ cluster: true })`.
    * @returns when all are in force: the id of the fault, or one id that stands for all of them.
    */
   readonly inject: ((...faults: readonly [Given, ...Given[]]) => Promise<string>) &
