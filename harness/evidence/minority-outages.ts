@@ -13,6 +13,7 @@ import type { EventOf, NodeName, WorkerId } from "../model/history/event.ts";
 import { eventsOf } from "../model/history/events-of.ts";
 import type { History } from "../model/history/history.ts";
 import { loadsLate } from "../model/locks/late-loading.ts";
+import { BLOCKER, BLOCKING_CUT, OUTVOTED } from "../model/plan/promises.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import { keyLives, keysOf } from "./keys/key-lives.ts";
 import { type AcquireCall, acquiresOf, type Call, callsOf, requestOf, spanOf } from "./leases/calls.ts";
@@ -27,6 +28,8 @@ export interface MinorityOutage extends SpanMs {
   /** The other nodes, which are a quorum. No fault has come between them and the worker. */
   readonly healthy: readonly NodeName[];
   readonly fault: Fault;
+  /** The nodes are up, but have the key of a holder that is gone. */
+  readonly isTaken?: true;
 }
 
 export interface Setback extends SpanMs {
@@ -36,6 +39,8 @@ export interface Setback extends SpanMs {
   readonly outage: MinorityOutage;
   /** A renewal has no call. */
   readonly call?: Call;
+  /** A release that freed a quorum, and then threw. */
+  readonly threw?: true;
   readonly seqs: readonly number[];
 }
 
@@ -86,6 +91,7 @@ export function blockedStartIn(run: Run): MinorityOutage | undefined {
 
 /** The outage that the worker had at this time, if it left a quorum alone. */
 export function outageAt(worker: WorkerId, atMs: number, { history, plan }: Run): MinorityOutage | undefined {
+  if (worker === OUTVOTED) return takenAt(atMs, { history, plan });
   const own = eventsOf(history, "fault-applied").filter(
     ({ workers }) => workers.length === 0 || workers.includes(worker),
   );
@@ -105,6 +111,19 @@ export function outageAt(worker: WorkerId, atMs: number, { history, plan }: Run)
   return isMinority && contains({ fromMs, toMs }, atMs)
     ? { nodes, healthy, fault: first.fault, fromMs, toMs }
     : undefined;
+}
+
+/** The minority that the blocker's release has missed, for as long as its keys stay there. */
+function takenAt(atMs: number, { history, plan }: Run): MinorityOutage | undefined {
+  const fault = plan?.faults.find(({ id, tests }) => id === BLOCKING_CUT && tests === "minority")?.fault;
+  const blocker = holdsOf(history).find(({ worker }) => worker === BLOCKER);
+  if (fault?.kind !== "cut-link" || blocker === undefined) return undefined;
+  const left = keysOf(history, blocker).filter((key) => contains(key, atMs));
+  const nodes = history.header.nodes.filter((node) => left.some((key) => key.node === node));
+  const healthy = history.header.nodes.filter((node) => !nodes.includes(node));
+  if (nodes.length === 0 || healthy.length < history.header.quorum) return undefined;
+  const span = { fromMs: blocker.believedUntil.atMs, toMs: Math.min(...left.map(({ toMs }) => toMs)) };
+  return { nodes, healthy, fault, isTaken: true, ...span };
 }
 
 function spanOfFault(applied: EventOf<"fault-applied">, history: History): SpanMs {
@@ -317,7 +336,8 @@ const holdsBefore = ({ worker, granted }: Hold, history: History): readonly Hold
   holdsOf(history).filter((one) => one.worker === worker && one.granted.seq < granted.seq);
 
 /**
- * A release may throw, as long as it frees a quorum. It may also run in the background, where it can wait unseen. So unless
+ * A release must free a quorum, and must not throw: in a `finally`, that error would replace the result of finished work.
+ * It may run in the background, where it can wait unseen. So unless
  * error replies leave nothing to wait for, an earlier release must show that the call returns only after its work.
  */
 function ofRelease(call: Call, holdId: string, run: Run): Setback | undefined {
@@ -341,8 +361,11 @@ function ofRelease(call: Call, holdId: string, run: Run): Setback | undefined {
   const left = keysOf(history, hold).filter(
     (key) => voters.includes(key.node) && key.end.kind !== "deleted" && key.toMs > blockedUntilMs,
   );
-  if (voters.length - left.length >= history.header.quorum) return undefined;
+  const hasFreed = voters.length - left.length >= history.header.quorum;
+  const threw = hasFreed && wasSpared(hold, outage, history) && throwsFirstIn(call, history);
+  if (hasFreed && !threw) return undefined;
   return {
+    ...(threw && { threw }),
     kind: "gave-up",
     step: "release",
     worker,
@@ -352,6 +375,16 @@ function ofRelease(call: Call, holdId: string, run: Run): Setback | undefined {
     toMs,
     seqs: seqsOf(call),
   };
+}
+
+/** Whether this release threw, and none before it did. */
+function throwsFirstIn(call: Call, history: History): boolean {
+  const first = eventsOf(history, "lock-threw").find(({ method }) => method === "release");
+  return (
+    first?.worker === call.worker &&
+    call.invoked.seq < first.seq &&
+    first.seq < (call.returned?.moment.seq ?? 0)
+  );
 }
 
 function releasedAtMs({ id }: Hold, history: History): number {

@@ -12,7 +12,7 @@ import type { PlannedFault } from "../model/faults/fault.ts";
 import type { Trigger } from "../model/faults/trigger.ts";
 import type { History } from "../model/history/history.ts";
 import { after, applied, at, granted, planWorker } from "../model/plan/builders.ts";
-import { BLOCKER, DELAYED, OUTVOTED } from "../model/plan/promises.ts";
+import { BLOCKER, BLOCKING_CUT, DELAYED, OUTVOTED } from "../model/plan/promises.ts";
 import type { RunPlan } from "../model/plan/run-plan.ts";
 import type { WorkerPlan } from "../model/workload/worker-plan.ts";
 import type { FollowUp } from "./experiment.ts";
@@ -67,11 +67,11 @@ const afterKeysOf = (worker: string, ttlMs: number): Trigger =>
   after({ kind: "worker-finished", worker }, ttlMs);
 
 /** The blocker is killed, because its release may wait for the minority for ever. */
-function outvotedWitness(failed: WorkerPlan, nodes: readonly string[], { settings }: RunPlan): Cast {
+export function outvotedWitness(failed: WorkerPlan, nodes: readonly string[], { settings }: RunPlan): Cast {
   const { resource, ttlMs } = failed;
   const stepMs = Math.ceil(STEP_SHARE * ttlMs);
   const cut: PlannedFault = {
-    id: "cut-blocker",
+    id: BLOCKING_CUT,
     when: after(granted(BLOCKER), stepMs),
     fault: { kind: "cut-link", workers: [BLOCKER], nodes, how: "lose" },
   };

@@ -38,9 +38,10 @@ const OBVIOUS: ReadonlySet<string> = new Set([
   "lostCount",
 ]);
 
-/** Only the coordinator's own search sets these fields. plan-schema.ts explains them. */
+/** Only the lab's own search sets these fields. plan-schema.ts explains them. */
 const INTERNAL: ReadonlySet<string> = new Set([
   "misroutes",
+  "keepsLate",
   "delaysWrites",
   "sentinel",
   "spreadMs",

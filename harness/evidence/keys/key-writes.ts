@@ -13,12 +13,10 @@ export function writesOf({ events }: History, key: KeyLife): readonly ExpiryWrit
     .filter(({ value, by }) => value === key.value && by?.sender !== "lab");
 }
 
-/**
- * The workers that set the key, if they were recorded. Some stored simulations have the worker in `owner`, not in `by`.
- */
+/** The workers for which the key was set, if they were recorded. That is the sender, unless the write names an `owner`. */
 export function sendersOf(history: History, key: KeyLife): readonly string[] {
   return writesOf(history, key).flatMap((write) =>
-    write.kind === "key-set" ? (write.by?.worker ?? write.owner ?? []) : [],
+    write.kind === "key-set" ? (write.owner ?? write.by?.worker ?? []) : [],
   );
 }
 

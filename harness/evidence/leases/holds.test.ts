@@ -22,6 +22,13 @@ describe("holdsOf: the declared interval", () => {
     expect(found).toMatchObject({ ending: "expired", value: "v-W1/1", worker: "W1", firstDeadlineMs: 988 });
   });
 
+  test("ends at a leader's last yes, even if the lab learns of that only after the release", () => {
+    const deposed: At = [100, { kind: "belief-ended", ...W1, reason: "lost", lastHeldAtMs: 80 }];
+    const found = onlyHold(...hold("W1/1", { at: 5, release: 100 }), deposed, ...settled(2000));
+
+    expect(inMs(found.declared)).toEqual([[5, 80]]);
+  });
+
   test("ends when the release is invoked", () => {
     const found = onlyHold(...hold("W1/1", { at: 5, release: 100 }), ...settled(2000));
 

@@ -135,6 +135,8 @@ export class Hold {
         this.#end(at, "released");
         break;
       case "belief-ended":
+        // Only a yes proves that a leader still believed. So its last yes ends the lease, even if a release came since.
+        if (event.lastHeldAtMs !== undefined) this.#isFinal = false;
         this.#end(event.lastHeldAtMs === undefined ? at : momentAt(event.lastHeldAtMs), event.reason);
         break;
       case "section-entered":

@@ -9,14 +9,20 @@ import { actOf } from "../commands/command-table.ts";
 import type { Args } from "../commands/command.ts";
 import type { KeyEvent, KeyLog } from "../commands/database.ts";
 import { HASH_COMMANDS } from "../commands/hash-commands.ts";
+import { isId } from "../keys/key-owner.ts";
 import { TrafficReader, type SentCommand } from "./reader.ts";
+import { Recent } from "./recent.ts";
 
 export type ExecutedCommand = Required<SentCommand>;
+
+const SENT_VALUES_MAX = 10_000;
 
 export class ChangeLog extends TrafficReader implements KeyLog {
   condition: string | undefined;
   /** The events of the running step. The `resource` of each is still the key's `storedName`. */
   readonly #events: KeyEvent[] = [];
+  /** The worker that first sent each argument that may be an owner value. */
+  readonly #firstSenders = new Recent<string>(SENT_VALUES_MAX);
   #step = 0;
   #command: ExecutedCommand = { client: "", sender: { sender: "unknown" }, database: 0, args: [] };
 
@@ -36,6 +42,11 @@ export class ChangeLog extends TrafficReader implements KeyLog {
     this.#command = command;
     this.condition = undefined;
     this.read(command);
+    const { client, sender, args } = command;
+    if (client === undefined || sender.worker === undefined) return;
+    for (const value of this.request.script === undefined ? args.slice(2) : this.request.claims)
+      if (isId(value) && this.#firstSenders.get(value) === undefined)
+        this.#firstSenders.set(value, sender.worker);
   }
 
   claimsOn(name: string): Args {
@@ -80,6 +91,17 @@ export class ChangeLog extends TrafficReader implements KeyLog {
     return this.request.isInTransaction ? "transaction" : undefined;
   }
 
+  /**
+   * A value belongs to the worker that first sent it. A fair lock's script takes the next value from a queue, so it may
+   * store that of another worker than its own sender.
+   */
+  #otherOwnerOf(value: string): { readonly owner: string } | undefined {
+    const { script, claims } = this.request;
+    if (script === undefined || claims.includes(value)) return undefined;
+    const owner = this.#firstSenders.get(value);
+    return owner === undefined || owner === this.#command.sender.worker ? undefined : { owner };
+  }
+
   #withCause(event: KeyEvent): KeyEvent {
     const { sender, database, args } = this.#command;
     const [condition, within] = [this.condition, this.#within];
@@ -97,6 +119,7 @@ export class ChangeLog extends TrafficReader implements KeyLog {
       ...(read !== undefined && { read }),
       ...(readWith !== undefined && isWeakRead && { readWith }),
     };
+    if (event.kind === "key-set") return { ...event, ...this.#otherOwnerOf(event.value), by };
     const followsGet = within !== "script" && readWith === "GET";
     if (!followsGet || !needsOwner || event.claimedValue !== undefined) return { ...event, by };
     // WATCH, GET, MULTI is atomic: the transaction runs only if the key is still as it was read.

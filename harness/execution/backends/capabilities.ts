@@ -108,6 +108,11 @@ const LIMITS: readonly Limit[] = [
       deployment?.hidesRunId === true || faults.some(({ fault }) => "misroutes" in fault),
   },
   {
+    what: "a reply that stays late after its fault",
+    reason: "Toxiproxy delivers all delayed bytes when a toxic ends",
+    isAskedFor: ({ faults }) => faults.some(({ fault }) => "keepsLate" in fault),
+  },
+  {
     what: "deployment.behind",
     reason: SIMULATED_GROUPS,
     isAskedFor: ({ deployment }) => deployment?.behind !== undefined,

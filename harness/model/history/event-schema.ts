@@ -280,7 +280,7 @@ export const NODE_EVENTS = [
     /** `null` if the key has no expiry. */
     expiresInMs: ms.nullable(),
     cause: z.enum(["command", "recovered"]),
-    /** The worker whose command set a lock's key. Simulation only. */
+    /** The worker that first sent the value. It may be absent if `by` names that worker. */
     owner: name.exactOptional(),
     by,
   }),

@@ -218,6 +218,8 @@ export const FAULT_SCHEMA = z.discriminatedUnion("kind", [
     direction: direction.exclude(["both"]),
     latencyMs: ms,
     jitterMs: ms.optional(),
+    /** A message that is on its way when the fault ends stays late, so another connection can overtake it. Simulation only. */
+    keepsLate: z.boolean().optional(),
     forMs,
   })
     .refine(affectsSomeLink, NO_LINK)

@@ -20,3 +20,6 @@ export const RIVAL = "rival";
 export const BLOCKER = "blocker";
 export const OUTVOTED = "outvoted";
 export const DELAYED = "delayed";
+
+/** The id of the fault that keeps the blocker's release from a minority. */
+export const BLOCKING_CUT = "cut-blocker";

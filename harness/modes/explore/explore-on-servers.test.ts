@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Backend } from "../../execution/backends/backend.ts";
 import { whyNotOnLocal } from "../../execution/backends/capabilities.ts";
 import { createSimulatedBackend } from "../../execution/simulation/engine/simulated-run.ts";
-import { UnsupportedError } from "../../model/errors.ts";
+import { UnsupportedError, UsageError } from "../../model/errors.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { counterexampleOnServers, exploreOnServers, type ServerFindings } from "./explore-on-servers.ts";
 import { generateSchedule, type GeneratorOptions } from "./schedules/generate-schedule.ts";
@@ -59,6 +59,32 @@ describe("exploreOnServers", () => {
     expect(one.failed[0]?.checked.finding?.kind).toBe("unsafe");
     expect(four.failed).toEqual(one.failed);
     expect(four.tally).toEqual(one.tally);
+  });
+
+  test("an error ends the search, but keeps a finding that came before it", {
+    tags: "extended",
+  }, async () => {
+    const { backend } = servers();
+    const slowed = Promise.withResolvers<void>();
+    const errors: unknown[] = [];
+    let callCount = 0;
+    const play: Backend["play"] = async (plan, context) => {
+      if (++callCount > 1) return await backend.play(plan, context);
+      await slowed.promise;
+      throw new UsageError("several keys could be its lock");
+    };
+    const found = await exploreOnServers({
+      backend: { ...backend, play },
+      options: OPTIONS,
+      scheduleCount: ENOUGH,
+      concurrency: 2,
+      signal: new AbortController().signal,
+      onProgress: (_, { finding }) => finding && slowed.resolve(),
+      onLateError: (error) => errors.push(error),
+    });
+
+    expect(found.failed.map(({ checked }) => checked.finding?.kind)).toEqual(["unsafe"]);
+    expect(errors).toMatchObject([{ message: "several keys could be its lock" }]);
   });
 
   test("ends even if the backend supports no schedule", async () => {

@@ -125,7 +125,7 @@ class Experiments {
   #addAcceptedFailure(checked: CheckedSchedule): void {
     // A witness may have failed before the trial's own worker.
     const failure = failuresIn(checked).at(-1);
-    if (failure === undefined) return;
+    if (failure === undefined || failure.outage.isTaken === true) return;
     const harms = this.#harmsIn(checked).filter((harm) => this.#isAccepted(harm));
     if (harms[0] === undefined) return;
     const outcome = { result: "no lock", kind: "accepted", remedy: harms[0].code } as const;

@@ -1,4 +1,5 @@
 /** The time limit of a search. */
+import { InterruptedError } from "../../model/errors.ts";
 import { SECOND_MS } from "../../model/time-units.ts";
 
 /** A finding that is not shrunk at all is hard to read, so shrinking may take this long after the search has stopped. */
@@ -12,6 +13,22 @@ export class SearchClock {
   constructor(seconds: number | undefined, nowMs: () => number) {
     this.#nowMs = nowMs;
     this.#endMs = nowMs() + (seconds ?? Infinity) * SECOND_MS;
+  }
+
+  /** @returns `undefined` if the limit comes before the end of the measuring. */
+  async measure<Result>(
+    interruption: AbortSignal,
+    steps: (stop: AbortSignal) => Promise<Result>,
+  ): Promise<Result | undefined> {
+    const leftMs = Math.max(0, Math.ceil(this.#endMs - this.#nowMs()));
+    if (leftMs === Infinity) return await steps(interruption);
+    const timeUp = AbortSignal.timeout(leftMs);
+    try {
+      return await steps(AbortSignal.any([interruption, timeUp]));
+    } catch (error) {
+      if (!(error instanceof InterruptedError) || interruption.aborted) throw error;
+      return undefined;
+    }
   }
 
   /** Runs the search with a signal that aborts at the limit or on Ctrl-C. `isCut`: the limit was reached first. */

@@ -1,7 +1,7 @@
 /** Runs the schedules of a search on real servers. A fixed set comes first, and random schedules follow. */
 import pLimit from "p-limit";
 import type { Backend } from "../../execution/backends/backend.ts";
-import { InterruptedError } from "../../model/errors.ts";
+import { InterruptedError, messageOf } from "../../model/errors.ts";
 import { repeatNotes } from "../../runner/attempts.ts";
 import { conduct } from "../../runner/experiment.ts";
 import { judging } from "../../runner/judge-plan.ts";
@@ -29,9 +29,20 @@ export async function searchServers(asked: ExploreParameters, searching: Searchi
   const planned = await planSearch(asked, searching);
   const { backend, question, targeted, omitted, probesAtOnce } = planned;
   const scenarios = targeted.plans.map(({ variant }) => variant);
-  const { tally, failed, untried, generatedCount, dropped } = await runSchedules(planned, searching);
+  // After an error, no further run starts. The lab may have stopped the lock to protect a server of the user's.
+  let hasError = false;
+  const onLateError = (error: unknown): void => {
+    if (!hasError)
+      listener.note(`The search ended early, and reports what it had found. ${messageOf(error)}`);
+    hasError = true;
+  };
+  const { tally, failed, untried, generatedCount, dropped } = await runSchedules(
+    planned,
+    searching,
+    onLateError,
+  );
   const endMs = context.nowMs() + SHRINKING_MAX_MS;
-  const isOverdue = (): boolean => context.nowMs() >= endMs || searching.isOverdue();
+  const isOverdue = (): boolean => hasError || context.nowMs() >= endMs || searching.isOverdue();
   const rules = {
     backend,
     signal,
@@ -39,6 +50,7 @@ export async function searchServers(asked: ExploreParameters, searching: Searchi
     failOn: options.failOn,
     accept: options.accept,
     isOverdue,
+    onLateError,
   };
   const limit = pLimit(options.concurrency ?? probesAtOnce ?? concurrencyOf(options));
   return {
@@ -61,12 +73,14 @@ export async function searchServers(asked: ExploreParameters, searching: Searchi
     },
     probe: (plan) =>
       limit(async () => {
-        if (signal.aborted || backend.whyNot(plan) !== undefined) return undefined;
+        if (signal.aborted || hasError || backend.whyNot(plan) !== undefined) return undefined;
         const experiment = judging(plan, { standard: searchStandard("safeguard", options.accept), backend });
         return await conduct(experiment, { backend, signal }).then(checkedSchedule, (error: unknown) => {
           // A search that is stopped must still report what it has found.
           if (error instanceof InterruptedError) return undefined;
-          throw error;
+          if (tally.failedIndex === undefined) throw error;
+          onLateError(error);
+          return undefined;
         });
       }),
   };
@@ -94,6 +108,7 @@ async function planSearch(asked: ExploreParameters, searching: Searching): Promi
 function runSchedules(
   { backend, question, targeted, runner }: PlannedSearch,
   { options, adapter, stop, context, folder, listener }: Searching,
+  onLateError: (error: unknown) => void,
 ): Promise<ServerFindings> {
   const named = new Set<string>();
   const startedMs = context.nowMs();
@@ -106,6 +121,7 @@ function runSchedules(
     adapter: adapter?.hello,
     targeted,
     runner,
+    onLateError,
     concurrency: concurrencyOf(options),
     onRepeated: (index, earlier) => {
       folder.writeAttempts(`schedule-${index}`, earlier);

@@ -3,7 +3,9 @@ import { failingSchedule } from "./schedules/search-schedule.ts";
 import { withoutSymptoms } from "../../verdict/causes/cause.ts";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { WHOLE } from "../../runner/lab-request.ts";
-import { checkSchedule } from "./check-schedule.ts";
+import type { RunPlan } from "../../model/plan/run-plan.ts";
+import { minorityTrials } from "./schedules/minority-trials.ts";
+import { type CheckedSchedule, checkSchedule } from "./check-schedule.ts";
 import { blocksOf, findsEveryCause, hasSettled } from "./explore-range.ts";
 import { threadsOf } from "./options.ts";
 import type { ExploreParameters } from "./output/explore-report.ts";
@@ -21,6 +23,13 @@ export async function searchSimulated(
   const blocks = blocksOf(question.schedules, options.shard ?? WHOLE);
   const plannedCount = blocks.scheduleCount;
   const stopsWhenSettled = options.schedules === undefined && findsEveryCause(question);
+  const probe = (plan: RunPlan): CheckedSchedule => checkSchedule(plan, "safeguard", question.accept);
+  const trials: CheckedSchedule[] = [];
+  // They come first, so that a search that is cut short has them.
+  for (const plan of minorityTrials(question)) {
+    await nextTurn();
+    if (!stop.aborted) trials.push(probe(plan));
+  }
   const tally = await explorePool({
     options: question,
     blocks,
@@ -36,6 +45,7 @@ export async function searchSimulated(
   });
   return {
     tally,
+    minorityRuns: trials,
     plannedCount,
     isSettled: stopsWhenSettled && hasSettled(tally, tally.scheduleCount * (options.shard ?? WHOLE).count),
     planOf: (index, code) => failingSchedule(index, question, code),
@@ -48,6 +58,6 @@ export async function searchSimulated(
         await nextTurn();
       }
     },
-    probe: (plan) => Promise.resolve(checkSchedule(plan, "safeguard", question.accept)),
+    probe: (plan) => Promise.resolve(probe(plan)),
   };
 }

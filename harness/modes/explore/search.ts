@@ -16,6 +16,7 @@ import type { Renewing } from "../call-sites.ts";
 import { isRenewing } from "../../model/locks/renewal.ts";
 import { conduct } from "../../runner/experiment.ts";
 import { WHOLE } from "../../runner/lab-request.ts";
+import { EMPTY_TALLY } from "./explore-range.ts";
 import { measuringForSearch } from "./measured-lock.ts";
 import { type ExploreOptions, parametersOf } from "./options.ts";
 import { EXPLORE_SCHEMA, exploreExitCode, type ExploreReport } from "./output/explore-report.ts";
@@ -25,6 +26,9 @@ import { searchSimulated } from "./search-simulated.ts";
 import type { SearchPlace } from "./searcher.ts";
 import { showFindings } from "./shrinking/every-cause.ts";
 
+const STILL_MEASURING =
+  "The time of --seconds ended while the lab measured the lock, so no schedule has run.";
+
 export async function search(options: ExploreOptions, place: SearchPlace): Promise<ExploreReport> {
   const { backend, signal, context, command, folder } = place;
   const startedMs = context.nowMs();
@@ -32,7 +36,25 @@ export async function search(options: ExploreOptions, place: SearchPlace): Promi
   const asked = parametersOf(options, context);
   place.listener.onStage("the runs that measure the lock");
   const measuring = measuringForSearch(asked, backend, place.listener.say);
-  const { crashedPlan, ...facts } = await conduct(measuring, { backend, signal, concurrency: 2 });
+  const lock = await clock.measure(signal, (stop) =>
+    conduct(measuring, { backend, signal: stop, concurrency: 2 }),
+  );
+  const shards = [options.shard ?? WHOLE];
+  if (lock === undefined) {
+    place.listener.note(STILL_MEASURING);
+    const nothing = { tally: EMPTY_TALLY, found: null, interrupted: false, timedOut: true } as const;
+    const durationMs = Math.round(context.nowMs() - startedMs);
+    return {
+      schema: EXPLORE_SCHEMA,
+      command,
+      question: asked,
+      durationMs,
+      ...nothing,
+      shards,
+      exitCode: exploreExitCode(nothing),
+    };
+  }
+  const { crashedPlan, ...facts } = lock;
   const measured = { ...asked, ...facts };
   const searchOn = backend.isDeterministic ? searchSimulated : searchServers;
   const { result: searched, isCut } = await clock.limit(signal, (stop) =>
@@ -70,7 +92,7 @@ export async function search(options: ExploreOptions, place: SearchPlace): Promi
     ...shown,
     ...(targeted && { targeted }),
     ...(dropped && { dropped }),
-    shards: [options.shard ?? WHOLE],
+    shards,
     exitCode: exploreExitCode({ tally, ...shown, ...ending }),
   };
 }

@@ -46,6 +46,8 @@ export interface Searching extends SearchPlace {
 
 export interface Searched extends Pick<ExploreReport, "tally" | "targeted" | "dropped"> {
   readonly plannedCount: number;
+  /** The trials with a minority down, if they have run before the schedules. */
+  readonly minorityRuns?: readonly CheckedSchedule[];
   /** The search may end early, and has long found no further cause. */
   readonly isSettled: boolean;
   /** With a code, these two keep that cause. Without one, they keep the main failure. */

@@ -35,7 +35,7 @@ export function findMinorityFailures(run: KnownRun): readonly Evidence[] {
   });
 }
 
-function failureText({ step, worker, call, fromMs, toMs }: Setback): string {
+function failureText({ step, worker, call, fromMs, toMs, threw }: Setback): string {
   const caller = call === undefined ? worker : callerOf(call.id);
   const took = `${formatMs(toMs - fromMs)} ms`;
   switch (step) {
@@ -46,12 +46,13 @@ function failureText({ step, worker, call, fromMs, toMs }: Setback): string {
     case "renewal":
       return `${caller}'s lease was not renewed, and ended at ${formatMs(toMs)} ms`;
     case "release":
-      return `${caller}'s release left the lock blocked`;
+      return `${caller}'s release ${threw === true ? "threw an error" : "left the lock blocked"}`;
   }
 }
 
-function outageText({ nodes, fault }: MinorityOutage): string {
+function outageText({ nodes, fault, isTaken }: MinorityOutage): string {
   const [names, were] = [listText(nodes), nodes.length === 1 ? "was" : "were"];
+  if (isTaken === true) return `${names} still had the key of a dead holder`;
   if (fault.kind === "errors") return `${names} answered with errors`;
   if (fault.kind === "slow-link") return `${names} answered ${formatMs(fault.latencyMs)} ms late`;
   if (fault.kind !== "cut-link") return `${names} ${were} down`;

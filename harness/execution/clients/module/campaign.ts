@@ -60,6 +60,8 @@ export class Campaign {
   }
 
   async stop(): Promise<void> {
+    // The flag may have turned false since the last poll.
+    if (this.#state === "leading") this.readPlainFlag();
     this.#end();
     try {
       await this.#elector?.stop();

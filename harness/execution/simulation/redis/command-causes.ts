@@ -42,7 +42,7 @@ export class CommandCauses {
       writable.by = this.#causeOf(this.#command, NAMES[event.kind], placeOf(event.resource).database);
     const worker = event.by?.worker;
     if (worker !== undefined && event.kind === "key-set" && !isGuardKey(event.resource))
-      writable.owner = worker;
+      writable.owner ??= worker;
   }
 
   #causeOf(command: AnyCommand, name: string, database = 0): KeyCause {

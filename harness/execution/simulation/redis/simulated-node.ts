@@ -28,6 +28,7 @@ import {
 import type { NodeAnswer, NodeCommand } from "./node-command.ts";
 import { otherLockReply } from "./other-locks.ts";
 import { ReplicationState } from "./replication-state.ts";
+import { StillbornKey } from "./stillborn-key.ts";
 
 export interface SimulatedNodeOptions {
   readonly name: NodeName;
@@ -122,6 +123,7 @@ export class SimulatedNode {
   #persistence: Persistence;
   readonly #nowMs: () => number;
   readonly #record: (body: NodeEvent) => void;
+  readonly #stillborn = new StillbornKey();
   readonly #clock = new NodeClock();
   readonly #keys: KeySpace;
   readonly #commands: KeyCommands;
@@ -151,6 +153,7 @@ export class SimulatedNode {
   constructor(options: SimulatedNodeOptions) {
     const { name, persistence, nowMs, onWrite, wallStartMs = 0, guard } = options;
     const record = (event: NodeEvent): void => {
+      this.#stillborn.note(event);
       this.#causes.complete(event);
       options.record(
         "resource" in event && event.resource.startsWith("\0")
@@ -451,6 +454,11 @@ export class SimulatedNode {
       if (wallMs <= key.expiresAtMs) found.push(foundKey(name, key, wallMs));
     }
     return found;
+  }
+
+  /** The keys that show a warm-up which key is the lock. */
+  findLockKeys(): readonly FoundKey[] {
+    return [...this.findKeys(), ...this.#stillborn.take()];
   }
 
   #replyAt(command: KeyCommand, wallMs: number): LabReply {

@@ -91,7 +91,7 @@ export class StackWorker implements SimulatedWorker {
       });
     this.node.turn(() => {
       prepareClient({ ...required, loadsLate: this.loadsLate }, () =>
-        Promise.resolve(members.map(({ parts }) => parts.node.server.findKeys())),
+        Promise.resolve(members.map(({ parts }) => parts.node.server.findLockKeys())),
       ).then(
         (client) => {
           this.client = client;

@@ -12,7 +12,9 @@ import { COORDINATOR, isForeignLock } from "../../../model/locks/libraries.ts";
 import { isRenewing } from "../../../model/locks/renewal.ts";
 import { after, applied, at, granted } from "../../../model/plan/builders.ts";
 import { majorityOf, nodeNames } from "../../../model/plan/lab-settings.ts";
+import { BLOCKING_CUT } from "../../../model/plan/promises.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
+import { outvotedWitness } from "../../../runner/minority-witnesses.ts";
 import { CONTEST_TTL_MS, type ContestedLock, type ContestOutline, contestPlan } from "./contest.ts";
 import type { GeneratorOptions } from "./generate-schedule.ts";
 import { withStartOutage } from "./step-drafts.ts";
@@ -59,7 +61,35 @@ export function minorityTrials(lock: Lock): readonly RunPlan[] {
       .filter(({ name }) => lock.backend === undefined || ON_SERVERS.test(name))
       .filter(({ faults }) => faults.length <= lock.faultsMax)
       .map((outline) => withStartOutage(contestPlan(outline, { ...lock, nodeCount })));
-  return nodeCountsOf(lock).flatMap(trialsOn);
+  const hasTaken = lock.backend === undefined && lock.faultsMax >= 2;
+  return nodeCountsOf(lock).flatMap((nodeCount) => [
+    ...trialsOn(nodeCount),
+    ...(hasTaken ? takenMinorities({ ...lock, nodeCount }) : []),
+  ]);
+}
+
+/** Contention is a fault too. A dead holder has left its key on a minority, and a worker then asks once. */
+function takenMinorities(lock: Lock & { readonly nodeCount: number }): readonly RunPlan[] {
+  return minoritiesOf(lock.nodeCount).map(([place, nodes]) => {
+    const name = `taken-${place}-${nodes.length}-of-${lock.nodeCount}`;
+    const plan = contestPlan({ name, isAlone: true, holderWorkMs: SHORT_WORK_MS, faults: [] }, lock);
+    const casts = plan.workers.map((worker) => outvotedWitness({ ...worker, waitMs: 0 }, nodes, plan));
+    const faults = casts.flatMap((cast) => cast.faults);
+    return {
+      ...plan,
+      workers: casts.flatMap((cast) => cast.workers),
+      faults: faults.map((one) => (one.id === BLOCKING_CUT ? { ...one, tests: "minority" } : one)),
+    };
+  });
+}
+
+function minoritiesOf(nodeCount: number): readonly (readonly [Timing["place"], Nodes])[] {
+  const nodes = nodeNames(nodeCount);
+  const count = nodeCount - majorityOf(nodeCount);
+  return [
+    ["first", nodes.slice(0, count)],
+    ["last", nodes.slice(-count)],
+  ];
 }
 
 /** Of one or two nodes, none may be down. */
@@ -72,12 +102,8 @@ function nodeCountsOf({ nodeCount, nodeCounts, backend }: Lock): readonly number
 function outlinesFor(nodeCount: number, lock: Lock): readonly ContestOutline[] {
   const nodes = nodeNames(nodeCount);
   const downCount = nodeCount - majorityOf(nodeCount);
-  const minorities = [
-    ["first", nodes.slice(0, downCount)],
-    ["last", nodes.slice(-downCount)],
-  ] as const;
   const outages = Object.entries(OUTAGES).flatMap(([outage, faultsOn]) =>
-    minorities.flatMap(([place, down]) => {
+    minoritiesOf(nodeCount).flatMap(([place, down]) => {
       const name = `${outage}-${place}-${downCount}-of-${nodeCount}`;
       return [
         inAcquire(`${name}-acquire`, faultsOn(down, { place, phase: "acquire" })),

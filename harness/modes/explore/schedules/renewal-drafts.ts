@@ -14,6 +14,7 @@ import {
   majorityOf,
   nodeNames,
 } from "../../../model/plan/lab-settings.ts";
+import { WORKER_DEFAULTS } from "../../../model/workload/worker-plan.ts";
 import { after, type Draft, HOLDER, RIVAL } from "../patterns/pattern.ts";
 
 const TTL_MS = 1_000;
@@ -93,6 +94,25 @@ export function releasesDuringRenewal(nodeCount: number): ReadonlyMap<string, Dr
     ["release-during-renewal", draftWith(2)],
     ["last-release-during-renewal", draftWith(1)],
   ]);
+}
+
+/**
+ * Two callers in W1's process take turns, and the reply to the first one's release comes after the second has the lock. If that
+ * release then stops the renewal of its key's name, it stops that of the second caller. W2 asks once the key may have expired.
+ */
+export function lateReleaseReply(nodeCount: number): Draft {
+  const settings = settingsFor(nodeCount);
+  const client = { callers: [{ delayMs: 10, resources: [WORKER_DEFAULTS.resource] }] };
+  // The delay ends before the second caller's next attempt, which another connection of a pool can then answer first.
+  const fault = { ...slow(nodeNames(nodeCount), REPLY_DELAYS_MS.long), forMs: 5, keepsLate: true };
+  return {
+    settings,
+    workers: [
+      planWorker(HOLDER, settings, { startWhen: at(1), waitMs: 2 * WORK_MS, workMs: WORK_MS, client }),
+      planWorker(RIVAL, settings, { startWhen: after("release-invoked", 1.5 * TTL_MS), waitMs: TTL_MS }),
+    ],
+    faults: [{ id: "f1", when: after("release-invoked", 1), fault }],
+  };
 }
 
 /** The first renewal runs, but its reply is lost, and so is each later request. The lock must not rely on the old expiry. */

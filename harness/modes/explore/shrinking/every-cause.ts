@@ -49,8 +49,8 @@ type Shown = Pick<
 export async function showFindings(finished: Finished, show: Show): Promise<Shown> {
   const { question, tally, isComplete } = finished;
   const isClean = tally.failedIndex === undefined && isComplete;
-  const seeksMore = isClean || (isComplete && findsEveryCause(question));
-  const withMinority = await runTrials(seeksMore ? minorityTrials(question) : [], finished);
+  const seeksMore = tally.failedIndex === undefined || findsEveryCause(question);
+  const withMinority = seeksMore ? await minorityRunsOf(finished) : [];
   const tried = await runTrials(isClean ? trialsOfPass(finished) : [], finished);
   const trials = tried.filter((checked) => !blamesClientClock(checked, question));
   // Whatever else these trials show, a search that has failed has most likely shown already.
@@ -69,6 +69,11 @@ export async function showFindings(finished: Finished, show: Show): Promise<Show
     ...(minorities.length > 0 && { minorities }),
     experiments: await faultExperiments(runs, { ...searched, show }),
   };
+}
+
+async function minorityRunsOf(finished: Finished): Promise<readonly CheckedSchedule[]> {
+  const { minorityRuns, isComplete, question } = finished;
+  return minorityRuns ?? (await runTrials(isComplete ? minorityTrials(question) : [], finished));
 }
 
 function trialsOfPass({ question, crashedPlan }: Finished): readonly RunPlan[] {

@@ -2,14 +2,15 @@
 import type { Cited, KnownRun } from "../claims.ts";
 import { type Facts, blockersOf } from "../facts.ts";
 import type { Observed } from "./observations.ts";
-import { acquiresOf, callerOf } from "../../../evidence/leases/calls.ts";
+import { type AcquireCall, acquiresOf, callerOf } from "../../../evidence/leases/calls.ts";
 import { eventsAmong, hasEvent } from "../../../model/history/events-of.ts";
 import { holdsWithValue } from "../../../evidence/leases/holds.ts";
 import { livesOf } from "../../../evidence/keys/key-lives.ts";
 import { onNodes } from "../places.ts";
 import { purposeOf } from "../purpose.ts";
 import { roundOf } from "../../../evidence/rounds.ts";
-import { writesOf } from "../../../evidence/keys/key-writes.ts";
+import type { History } from "../../../model/history/history.ts";
+import { type ExpiryWrite, writesOf } from "../../../evidence/keys/key-writes.ts";
 
 /** A key that no caller was granted. It is blamed on a failed attempt unless the history shows another sender. */
 export function leftoverAttempt(
@@ -46,10 +47,17 @@ export function blockedByOwnAttempts(
     .flatMap((key) => writesOf(history, key).slice(0, 1))
     .filter((set) => roundOf(history, set)?.call?.id === call.id);
   const [first] = sets;
-  if (first === undefined || nodes.length === 1 || sets.length <= nodes.length - quorum) return undefined;
+  if (first === undefined || sets.length <= nodes.length - quorum) return undefined;
 
   const cause = `${callerOf(call.id)}'s failed attempts left their keys${onNodes(history, sets)}, and those keys kept its next attempts from a quorum`;
   const seqs = [...evidence.seqs, ...sets.map(({ seq }) => seq)];
+  const hasWon = (set: ExpiryWrite): boolean =>
+    sets.filter(({ value }) => value === set.value).length >= quorum && isInTime(set, call, history);
+  if (sets.some(hasWon)) {
+    const won = `${callerOf(call.id)}'s last attempt set the key${onNodes(history, sets)}, but its acquire failed, and left that key`;
+    return { cause: won, seqs, fix: READ_REPLY_FIRST };
+  }
+  if (nodes.length === 1) return undefined;
   const next = eventsAmong(history, ["command-run", "side-command-run"]).find(
     ({ worker, node, atMs }) => worker === call.worker && node === first.node && atMs > first.atMs,
   );
@@ -61,6 +69,11 @@ export function blockedByOwnAttempts(
   const fix =
     "Undo a failed attempt on every node, with the same key and the same owner value that the attempt set";
   return { cause: cause + after, seqs, fix };
+}
+
+/** Whether the call returned just after this write, as it does when the reply arrives. */
+function isInTime({ atMs }: ExpiryWrite, { returned }: AcquireCall, { header }: History): boolean {
+  return (returned?.moment.atMs ?? Infinity) - atMs <= header.nodeTimeoutMs;
 }
 
 /** Whether the cause is that of `blockedByOwnAttempts`. */

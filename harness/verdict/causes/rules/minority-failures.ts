@@ -63,6 +63,10 @@ export const unaskedServer: Rule = (evidence, run) => {
   const missing = failure.outage.healthy.filter((node) => !voters.includes(node));
   const leftOutBy = (call: Call): readonly NodeName[] =>
     missing.filter((node) => commandsDuring(call, history).every((command) => command.node !== node));
+  if (failure.outage.isTaken === true && missing.length > 0) {
+    const cause = `${evidence.sentence}. It did not ask ${listText(missing)}`;
+    return { cause, seqs: failure.seqs, fix: ASK_EACH_ONCE };
+  }
   const success = callsOf(history)
     .filter(
       ({ kind, returned }) => kind === failed.kind && returned !== undefined && returned.code === undefined,
@@ -72,6 +76,9 @@ export const unaskedServer: Rule = (evidence, run) => {
   const cause = `${evidence.sentence}. It did not ask ${listText(leftOutBy(success))}, and neither did another ${CALL_NOUNS[failed.kind]} that succeeded`;
   return { cause, seqs: failure.seqs };
 };
+
+const ASK_EACH_ONCE =
+  "Ask each server once in an attempt, and count a taken key as one no. Wait only between two attempts, and fail only if fewer than a majority said yes";
 
 export const overcountedTime: Rule = (evidence, run) => {
   const failure = failureOf(evidence, run);
@@ -102,7 +109,10 @@ export const largeQuorum: Rule = (evidence, run) => {
   if (failure === undefined || vote?.failedStep === undefined || wasWitnessStalled(run.history))
     return undefined;
   const { nodes, quorum } = run.history.header;
-  const cause = `${evidence.sentence}. No error is needed for that: the ${vote.failedStep} of the worker "${OUTVOTED}" failed too, when only ${listText(vote.refusers)} said no. A majority is ${quorum} of ${nodes.length}`;
+  const majority = `A majority is ${quorum} of ${nodes.length}`;
+  if (failure.outage.isTaken === true)
+    return { cause: `${evidence.sentence}. ${majority}`, seqs: failure.seqs };
+  const cause = `${evidence.sentence}. No error is needed for that: the ${vote.failedStep} of the worker "${OUTVOTED}" failed too, when only ${listText(vote.refusers)} said no. ${majority}`;
   return { cause, seqs: [...failure.seqs, ...vote.seqs] };
 };
 
@@ -113,7 +123,8 @@ const wasWitnessStalled = (history: History): boolean =>
 
 export const abortedRound: Rule = (evidence, run) => {
   const failure = failureOf(evidence, run);
-  if (failure?.step === "release") return { cause: evidence.sentence, seqs: failure.seqs, fix: RELEASE_EACH };
+  if (failure?.step === "release")
+    return { cause: evidence.sentence, seqs: failure.seqs, fix: failure.threw ? CATCH_EACH : RELEASE_EACH };
   const vote = failure && splitVoteFor(failure, run.history);
   if (failure === undefined || vote === undefined || vote.failedStep !== undefined) return undefined;
   // If this witness failed too, the time may be the reason, even if a reply has missed the lock's timeout.
@@ -123,6 +134,8 @@ export const abortedRound: Rule = (evidence, run) => {
   return { cause, seqs: failure.seqs };
 };
 
+const CATCH_EACH =
+  "In the release, catch the error of each node, also in a read that follows the delete: await Promise.allSettled(nodes.map(releaseOn))";
 const RELEASE_EACH =
   "Send the release to every node, even if another node fails: await Promise.allSettled(nodes.map(releaseOn))";
 

@@ -171,7 +171,12 @@ function observedAttemptMs(history: History, vote: Overrun["vote"]): number | un
   // A second script that writes nothing may have another job, such as fetching a token.
   if (isScript(last.commands[0].command) && last.writes.length === 0) return undefined;
   const rounds = roundsIn(history, first.call).filter(({ name }) => name === first.name);
-  return lastPassMs(rounds.flatMap(({ commands }) => commands).filter(({ error }) => error !== "NOSCRIPT"));
+  const commands = rounds.flatMap((round) => round.commands).filter(({ error }) => error !== "NOSCRIPT");
+  const passMs = lastPassMs(commands);
+  // After a reconnect, a client may send a command again by itself. That reaches few nodes, and writes nothing.
+  const askedCount = commands.filter((command) => sentAtMs(command) >= passMs).length;
+  const hasWritten = rounds.some(({ writes }) => writes.some(({ atMs }) => atMs >= passMs));
+  return hasWritten || askedCount >= history.header.quorum ? passMs : undefined;
 }
 
 /**

@@ -106,12 +106,17 @@ export function stoppedRenewal(
 ): Observed | false {
   if (code !== "stopped-renewal") return false;
   if (events[0]?.kind === "acquire-invoked") return { cause: sentence, seqs, fix: RENEW_AFTER_WAIT };
+  if (events.some(({ kind }) => kind === "release-returned"))
+    return { cause: sentence, seqs, fix: STOP_OWN_RENEWAL };
   const afterError = isElection(history) ? RENEW_AFTER_ERROR : `${RENEW_AFTER_ERROR}. ${SHOW_SIGNAL}`;
   if (events.some(({ kind }) => kind === "fault-healed")) return { cause: sentence, seqs, fix: afterError };
   if (events.some(({ kind }) => kind === "command-run")) return { cause: sentence, seqs, fix: RENEW_SOONER };
   const hadFault = events.some(({ kind }) => kind === "fault-applied");
   return { cause: sentence, seqs, fix: hadFault ? COUNT_RENEWAL_VOTES : RENEW_EACH_LEASE };
 }
+
+const STOP_OWN_RENEWAL =
+  "Keep each renewal by its owner value, and not by the lock's name. Stop it before you send the release";
 
 /** A service that stopped renewing at an error, and worked for one more TTL after the expiry. */
 export function abandonedLease({ hold, abandonment, seqs, lateMs, ttlMs }: Facts["lapse"]): Observed | false {

@@ -72,7 +72,7 @@ export abstract class FaultyLink {
     this.#refusedFor = this.#refusedFor.filter((id) => id !== faultId);
     this.request.heal(faultId);
     this.reply.heal(faultId);
-    if (fault.kind === "slow-link") this.flushDelayed();
+    if (fault.kind === "slow-link" && fault.keepsLate !== true) this.flushDelayed();
     // Part of a command may have been lost, so healing closes the connection, as the real proxies do.
     if (fault.kind === "cut-link" && !refusesConnections(fault)) this.closeConnections();
   }
