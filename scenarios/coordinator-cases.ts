@@ -1,5 +1,5 @@
 /**
- * Variants that run Kleppmann's cases on our coordinator as it ships, with its restart guard on. They repeat the timelines
+ * Variants that run Kleppmann's cases, and S39, on our coordinator as it ships, with its restart guard on. They repeat the timelines
  * of other variants, so they are not in the catalogue. They run in `run kleppmann`, or if `--variant` names them.
  */
 import { COORDINATOR } from "../harness/model/locks/libraries.ts";
@@ -11,9 +11,9 @@ import { COORDINATOR_VARIANTS, KLEPPMANN_CASES } from "./kleppmann.ts";
  * @param strategy the value of `--strategy`, if any.
  */
 export function coordinatorVariantsOf(scenario: Scenario, strategy: string | undefined): readonly Variant[] {
+  if (strategy !== undefined && strategy !== COORDINATOR.name) return [];
   const articleCase = KLEPPMANN_CASES.find((one) => one.scenario === scenario.id);
-  if (articleCase === undefined || (strategy !== undefined && strategy !== COORDINATOR.name)) return [];
-  const isLeaseLimit = articleCase.weakness === "lease";
+  const isLeaseLimit = articleCase?.weakness === "lease";
   const from = (base: string, changes: Partial<Variant>): readonly Variant[] =>
     scenario.variants
       .filter(({ name }) => name === base)
@@ -25,6 +25,13 @@ export function coordinatorVariantsOf(scenario: Scenario, strategy: string | und
         expect: isLeaseLimit ? variant.expect : {},
         ...changes,
       }));
+  if (scenario.id === "S39")
+    return from("forgetful", {
+      name: "forgetful-quorum",
+      summary:
+        "With our coordinator's fencing: true, C does not vote during its quarantine. Its counter then restarts above all earlier tokens.",
+    });
+  if (articleCase === undefined) return [];
   const plain = from(articleCase.textbookVariant, {
     name: COORDINATOR_VARIANTS.plain,
     summary: `Our coordinator ${isLeaseLimit ? "cannot stop the stale write" : "keeps one holder"}.`,

@@ -1,7 +1,6 @@
 /** What fencing tokens prevent, and the ways to get them wrong. */
 import type { PlannedFault } from "../harness/model/faults/fault.ts";
 import type { EventPattern, Trigger } from "../harness/model/faults/trigger.ts";
-import { COORDINATOR } from "../harness/model/locks/libraries.ts";
 import {
   after,
   applied,
@@ -206,14 +205,6 @@ const countersOnTheNodes = defineScenario({
       summary: "With one external counter, the older token is rejected.",
       settings: { tokenSource: "counter" },
       expect: OVERLAP,
-    },
-    {
-      name: "forgetful-quorum",
-      summary:
-        "With our coordinator's fencing: true, C does not vote during its quarantine. Its counter then restarts above all earlier tokens.",
-      strategy: COORDINATOR.name,
-      settings: { tokenSource: "quorum", restartGuard: true },
-      expect: {},
     },
     {
       name: "uneven",

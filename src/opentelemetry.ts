@@ -120,9 +120,9 @@ function observeNodes(redlock: Measured, meter: Meter): () => void {
   COORDINATOR_COUNTS.set(meter, number);
   const attributes = { "redlock.coordinator": String(number) };
   const gaugeOf = (name: string, description: string): Gauge =>
-    meter.createObservableGauge(`redlock.nodes.${name}`, { description, unit: "{node}" });
-  const configured = gaugeOf("configured", "Nodes in the client's list");
-  const voting = gaugeOf("voting", "Nodes that can vote");
+    meter.createObservableGauge(`redlock.${name}`, { description, unit: "{node}" });
+  const configured = gaugeOf("nodes.configured", "Nodes in the client's list");
+  const voting = gaugeOf("nodes.voting", "Nodes that can vote");
   const readConfigured: GaugeCallback = (result) => result.observe(redlock.nodeNames.length, attributes);
   const readVoting: GaugeCallback = async (result) => {
     // Only a closed coordinator rejects.

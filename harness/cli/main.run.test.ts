@@ -41,6 +41,15 @@ test("the coordinator runs all of Kleppmann's cases", { timeout: 60_000 }, async
   expect(stored("summary.md")).not.toMatch(/two clients held/);
 });
 
+test("the coordinator's own tokens hold where counters on the nodes fail", async () => {
+  const { exitCode } = await run("S39 --variant forgetful-quorum");
+  const [{ plan, checkers }] = readStoredIndex(folder).runs;
+
+  expect(plan).toMatchObject({ strategy: "coordinator", settings: { tokenSource: "quorum" } });
+  expect(checkers).toContainEqual(expect.objectContaining({ checker: "tokens", verdict: { kind: "valid" } }));
+  expect(exitCode).toBe(0);
+});
+
 test("a run of the coordinator with its guard off says so, and fills no row about the lock", async () => {
   const junit = `--junit ${join(folder, "junit.xml")}`;
   const { out, flowing, last } = await run(

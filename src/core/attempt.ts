@@ -1,5 +1,4 @@
 /** One attempt to acquire a lock, in the five steps of "Distributed Locks with Redis". See docs/internals/coordinator.md. */
-import type { AcquireCommand } from "../ports/command.ts";
 import type { Procedure } from "../ports/effect.ts";
 import type { AcquireOutcome, AcquireRequest } from "./acquisition.ts";
 import { askForVotes, awaitVotes } from "./asking.ts";
@@ -42,16 +41,7 @@ export function* attempt(
   try {
     // 2. Set the same key and value on all nodes in parallel, with a short timeout.
     const draw = firstDrawFor(tokenSource);
-    const command: AcquireCommand = {
-      kind: "acquire",
-      resource,
-      others,
-      value,
-      ttlMs,
-      replaces,
-      guard,
-      draw,
-    };
+    const command = { kind: "acquire", resource, others, value, ttlMs, replaces, guard, draw } as const;
     yield askForVotes(round, { command, untilMs }, rules);
     const decision = yield* awaitVotes(round, { rules, untilMs, deadlineMs }, () => decide(round, rules));
     if (swap !== undefined) yield swap.decided();

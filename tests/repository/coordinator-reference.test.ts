@@ -43,9 +43,9 @@ test("it lists each kind of event", () => {
 
 test("it lists the metrics that are recorded, and no other", () => {
   const source = read("src/opentelemetry.ts");
-  const made = [...source.matchAll(/(?:milliseconds|count|create\w+)\("(?:redlock[.])?([a-z_.]+)"/g)].map(
-    ([, name = ""]) => `redlock.${name}`,
-  );
+  const made = [
+    ...source.matchAll(/(?:milliseconds|count|gaugeOf|create\w+)\("(?:redlock[.])?([a-z_.]+)"/g),
+  ].map(([, name = ""]) => `redlock.${name}`);
 
   expect(made.length).toBeGreaterThan(10);
   expect(namesUnder("Metrics")).toEqual(made.toSorted());

@@ -139,6 +139,7 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
   "cut-link.direction": { fields: { how: "lose" } },
   "cut-link.sentinels": SENTINEL_LINK,
   "slow-link": { when: START, options: { nodeTimeoutMs: 1000 } },
+  "slow-link.keepsLate": { fields: { forMs: 350 } },
   "slow-link.sentinels": SENTINEL_LINK,
   "lossy-link": { when: START },
   "reset-link": {

@@ -70,6 +70,18 @@ const ASKING_FOR: Readonly<Record<string, RunPlan>> = {
     planWith([{ kind: "errors", node: "A", reply: "BUSY", forMs: 10 }]),
   ),
   "a misrouted address or a hidden run_id": { ...BARE, deployment: { hidesRunId: true } },
+  "a reply that stays late after its fault": masters(
+    planWith([
+      {
+        kind: "slow-link",
+        workers: ["W1"],
+        nodes: ["A"],
+        direction: "reply",
+        latencyMs: 100,
+        keepsLate: true,
+      },
+    ]),
+  ),
   "deployment.behind": { ...BARE, deployment: { behind: "proxy" } },
   "several maximum TTLs": {
     ...BARE,

@@ -5,6 +5,7 @@
  * connection has ended, or if the server cannot answer yet.
  */
 import type { AcquireCommand, GuardTerms, GuardVerdict, NodeReply } from "../../ports/command.ts";
+import type { CountRequest } from "../fencing/count-request.ts";
 import type { Future } from "../future.ts";
 import type { GuardChange } from "./guard-admission.ts";
 import type { ClockReading } from "./server-clock.ts";
@@ -28,14 +29,6 @@ export interface EvictionRecord {
   /** `<run_id> <evicted_keys> <total_commands_processed>` */
   readonly text: string;
   readonly leftMs: number;
-}
-
-/** Sets the counter of fencing tokens to `max(counter, floor) + by`, if the guard allows a vote. */
-export interface CountRequest {
-  readonly server: Server;
-  readonly terms: GuardTerms;
-  readonly floor: number;
-  readonly by: number;
 }
 
 /** The questions for an independent master. */

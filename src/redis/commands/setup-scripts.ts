@@ -1,4 +1,4 @@
-/** The scripts for hand-offs, transfers, `heldLocks`, promotions and changes of the configuration. scripts.ts has the rules. */
+/** The scripts for fencing, hand-offs, transfers, `heldLocks`, promotions and reconfiguration. scripts.ts has the rules. */
 import {
   ACQUIRE_SCRIPT,
   CHECK_GUARD_SCRIPT,
@@ -19,6 +19,18 @@ import {
   SCRIPT_MISSING,
   VALID_GUARD,
 } from "./scripts.ts";
+
+/**
+ * Sets the counter of fencing tokens to `max(counter, floor) + by`. KEYS: guard, quarantine, counter. ARGV: floor, by, and
+ * those of the guard. Lua prints only 14 digits of a number by itself, and rounds numbers from 2^53.
+ */
+export const COUNT_SCRIPT = `
+${GUARD}
+local count = math.max(tonumber(redis.call('GET', KEYS[3]) or 0) or 2^53, tonumber(ARGV[1])) + ARGV[2]
+if not (count < 2^53 - 100) then return {err = 'ERR ' .. KEYS[3] .. ' holds no number below 2^53'} end
+count = string.format('%.0f', count)
+redis.call('SET', KEYS[3], count)
+return count`.trim();
 
 /** The value of a quarantine that follows a promotion. That of an admission is the server's `run_id`. */
 const PROMOTED = "'promoted'";

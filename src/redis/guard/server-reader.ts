@@ -1,4 +1,5 @@
 /** Answers the gate's questions from a real server. */
+import type { CountRequest } from "../../core/fencing/count-request.ts";
 import type { Redis } from "ioredis";
 import { Future, start, type Steps } from "../../core/future.ts";
 import { RECORD_TTL_MS } from "../../core/guard/evictions.ts";
@@ -13,7 +14,6 @@ import {
 import type { ClockReading } from "../../core/guard/server-clock.ts";
 import {
   CLOSED,
-  type CountRequest,
   type EvictionCounts,
   type EvictionRecord,
   type ServerPort,

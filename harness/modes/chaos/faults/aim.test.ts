@@ -8,6 +8,7 @@ test("after the lock was blocked, a fault still waits for a holder that is insid
   let nowMs = 0;
   const recent = () => leases.filter(({ fromMs }) => fromMs <= nowMs);
   const instances = {
+    hasEnded: () => false,
     hasLines: () => true,
     isRunning: () => true,
     openSections: () => (nowMs > 5200 ? [{ worker: "W2" }] : []),
@@ -35,6 +36,7 @@ test("a fault waits for the next enter line of a leader that is between two task
   const [lease] = new Service().set("one", 100).renew("one", 400).observe().leases;
   let nowMs = 400;
   const instances = {
+    hasEnded: () => false,
     hasLines: () => true,
     isRunning: () => true,
     openSections: () => (nowMs > 900 && nowMs < 950 ? [{ worker: "W1" }] : []),
@@ -69,6 +71,7 @@ test.each([
   const { leases } = service.set("one", 100).observe();
   let nowMs = 5000;
   const instances = {
+    hasEnded: () => false,
     hasLines: () => true,
     isRunning: () => true,
     openSections: () => sections.filter(({ enter }) => enter.beforeMs <= nowMs),
