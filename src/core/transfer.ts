@@ -106,7 +106,7 @@ export function* resume(transfer: Transfer, request: ResumeRequest, rules: Rules
     const failure = { kind: "failed", round, attemptCount: 1 } as const;
     // The swap has consumed the transferred value, so a retry would fail.
     if (issued?.kind === "failed") return { code: "lost", cause: issued.cause, ...failure };
-    if (issued !== undefined && !round.isVetoed) return { code: "expired", ...failure };
+    if (decision === "won" && !round.isVetoed) return { code: "expired", ...failure };
     return { code: failureCodeOf(round, transfer, rules), ...failure };
   } catch (interruption) {
     yield detach(undo({ acquired: round, ...fresh }, rules));

@@ -96,6 +96,19 @@ test("a node in quarantine gives no count", async () => {
   await expect(draw(client)).resolves.toBeTypeOf("bigint");
 });
 
+test("votes that are read after the deadline give expired, and start no further round", async () => {
+  const server = await startServer();
+  const client = openClient([server.url], TRUST);
+  await client.acquire("warm", 10_000, WAIT);
+  await server.ask("CLIENT", "PAUSE", "300", "ALL");
+
+  const acquiring = client.acquire("late", 1000, { fencing: true });
+  // A process that blocks in a timer reads its sockets before the next timer.
+  setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1500), 20);
+
+  await expect(acquiring).rejects.toMatchObject({ code: "expired", votes: [{ kind: "granted" }] });
+});
+
 test("several resources share one token, and a resume gets a higher one", async () => {
   const client = openClient(urlsOf(await startServers(3)), TRUST);
   const lock = await client.acquire(["a", "b"], 10_000, { fencing: true });

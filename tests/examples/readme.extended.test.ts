@@ -119,7 +119,7 @@ async function outputOf(heading: string, { before = "", after = "" } = {}): Prom
   // The first server is left for an address in the fragment.
   const opening = `
     import { Redlock } from "redlock-lab/coordinator";
-    const redlock = new Redlock(["${redis.urls[1] ?? ""}"], { restartGuard: "off", nodeTimeoutMs: 5000 });
+    const redlock = new Redlock(["${redis.urls[1] ?? ""}"], { restartGuard: { firstUse: "trust" }, nodeTimeoutMs: 5000 });
     ${before}`;
   const code = `${codeBelow(GUIDE, heading)}\n${after}`;
   const { child, ended } = startSnippet(code, `${opening}\nawait using _closing = redlock;`, redis);
@@ -130,7 +130,7 @@ async function outputOf(heading: string, { before = "", after = "" } = {}): Prom
 }
 
 describe("the fragments of the guide", () => {
-  test("the Redis counter gives the first holder a token of 16 digits", async () => {
+  test("the nodes give the first holder a token of 16 digits", async () => {
     expect(await outputOf("## Fencing")).toMatch(/token \d{16} /);
   });
 

@@ -2,7 +2,7 @@
 import { type Draw, resourcesOf } from "../../ports/command.ts";
 import type { Procedure } from "../../ports/effect.ts";
 import type { AcquireRequest } from "../acquisition.ts";
-import { type IssuedToken, issueToken } from "../effects.ts";
+import { type IssuedToken, issueToken, now } from "../effects.ts";
 import type { Rules } from "../rules.ts";
 import { drawQuorumToken, NEXT_COUNT, type WonLock } from "./quorum-token.ts";
 
@@ -18,12 +18,20 @@ export function firstDrawFor(source: Source): Draw | undefined {
   return source === true ? NEXT_COUNT : undefined;
 }
 
-/** Gets one token per resource. Validity is checked afterwards, so a slow source cannot yield an expired lock. */
-export function* issueTokens(source: Source, won: WonLock, rules: Rules): Procedure<IssuedTokens> {
+/**
+ * Gets one token per resource. Validity is checked afterwards, so a slow source cannot yield an expired lock.
+ * Returns `undefined` if the lock has expired already, and its nodes are not worth asking again.
+ */
+export function* issueTokens(
+  source: Source,
+  won: WonLock,
+  rules: Rules,
+): Procedure<IssuedTokens | undefined> {
   const tokens: bigint[] = [];
   if (source === undefined) return { kind: "drawn", tokens };
   const resources = resourcesOf(won.command);
   if (source === true) {
+    if ((yield* now()) >= won.deadlineMs) return undefined;
     const issued = yield* drawQuorumToken(won, rules);
     return issued.kind === "failed" ? issued : { kind: "drawn", tokens: resources.map(() => issued.token) };
   }
