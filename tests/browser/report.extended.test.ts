@@ -230,9 +230,10 @@ test("the answers of an evaluation follow the reader's numbers", async () => {
   await expect.poll(lockStep).toMatch(/^Use one Redis/);
   expect(await pointX()).toBeLessThan(await breakEvenX());
   await page.getByText("Servers that you already run").click();
-  const running = page.getByRole("checkbox", { name: "Redlock on three servers" });
+  const running = page.getByRole("checkbox", { name: "Redlock on three servers, with our coordinator" });
   await running.check();
-  await expect.poll(lockStep).toMatch(/^Keep Redlock on three servers/);
+  await expect.poll(lockStep).toMatch(/Redlock on three servers/);
+  expect(await page.locator("#set-ups").textContent()).toContain("Redlock on three servers (today)");
   expect(await page.locator("#bars .legend").textContent()).toContain("Change");
   await running.uncheck();
   await page.getByLabel("Your case").selectOption("A second holder does damage");

@@ -2,7 +2,11 @@
 import { QUESTION, decisionOf } from "../../harness/modes/evaluate/answer/decision.ts";
 import { repriced } from "../../harness/modes/evaluate/stored-prices.ts";
 import type { Evaluation } from "../../harness/modes/evaluate/evaluation.ts";
-import { answerMarkdown, evaluationMarkdown } from "../../harness/modes/evaluate/output/markdown.ts";
+import {
+  answerMarkdown,
+  checklistMarkdown,
+  evaluationMarkdown,
+} from "../../harness/modes/evaluate/output/markdown.ts";
 import { shownRun } from "../../harness/modes/evaluate/output/page.ts";
 import { evaluationJson } from "../../harness/modes/evaluate/output/render.ts";
 import { resultsOf } from "../../harness/modes/evaluate/pricing/results.ts";
@@ -31,12 +35,8 @@ export function shippedFiles(evaluation: Evaluation, readme: string): Readonly<R
   if (!README_PART.test(readme)) throw new Error("README.md lacks the comments that mark its answer.");
   const decision = decisionOf(resultsOf(evaluation).candidates, evaluation.parameters);
   // The heading of the section asks the question.
-  const answer = paragraphs(
-    answerMarkdown({
-      ...decision,
-      headline: decision.headline.replace(`${QUESTION} `, ""),
-    }),
-  );
+  const headline = decision.headline.replace(`${QUESTION} `, "");
+  const answer = paragraphs([...answerMarkdown({ ...decision, headline }), ...checklistMarkdown(decision)]);
   return {
     "reports/evaluation.json": evaluationJson(evaluation),
     "reports/evaluation.md": evaluationMarkdown(evaluation),

@@ -1,9 +1,9 @@
 /** The decision and all prices, computed in the page from the measurements and the reader's numbers. */
-import { NEEDS_HEAD } from "../../harness/modes/evaluate/answer/needs.ts";
+import { CHECKLIST, needText } from "../../harness/modes/evaluate/answer/needs.ts";
 import { needOf, protectionText } from "../../harness/modes/evaluate/answer/plan.ts";
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
-import { assumptionsOf, inputsOf } from "../../harness/modes/evaluate/answer/assumptions.ts";
+import { assumptionsOf } from "../../harness/modes/evaluate/answer/assumptions.ts";
 import {
   type Decision,
   decisionOf,
@@ -12,7 +12,6 @@ import {
   UPKEEP,
 } from "../../harness/modes/evaluate/answer/decision.ts";
 import { type Row, totalText } from "../../harness/modes/evaluate/answer/figures.ts";
-import type { Parameters } from "../../harness/modes/evaluate/evaluation.ts";
 import type { EvaluationPage } from "../../harness/modes/evaluate/output/page.ts";
 import { designTables } from "../../harness/modes/evaluate/output/tables.ts";
 import { countText } from "../../harness/model/number-text.ts";
@@ -97,18 +96,14 @@ function Sheet({ page, form, decision, problems }: SheetProps): VNode {
           </p>
         </Numbers>
       </div>
-      {decision && <Grounds page={page} parameters={form.parameters} decision={decision} />}
+      {decision && <Grounds page={page} decision={decision} />}
     </section>
   );
 }
 
 /** What the advice rests on: the table, the chart and the assumptions. */
-function Grounds(props: {
-  readonly page: EvaluationPage;
-  readonly parameters: Parameters;
-  readonly decision: Decision;
-}): VNode {
-  const { page, parameters, decision } = props;
+function Grounds(props: { readonly page: EvaluationPage; readonly decision: Decision }): VNode {
+  const { page, decision } = props;
   const { comparison, highlighted, caveats } = decision;
   return (
     <>
@@ -116,7 +111,7 @@ function Grounds(props: {
         <div class="scrolls">{comparison.columns.length > 0 && <SetUps {...decision} />}</div>
         <div class="remarks">
           <p class="muted" id="inputs">
-            {inputsOf(parameters).join(" ")}
+            {decision.inputs}
           </p>
           <p class="doubt">{[...caveats, UPKEEP].join(" ")}</p>
         </div>
@@ -157,16 +152,14 @@ function Advice(props: { readonly decision: Decision; readonly unfinished: reado
             </li>
           ))}
         </ol>
-        <table id="needs" hidden={plan.needs.length === 0}>
-          <thead>
-            <tr>
-              {NEEDS_HEAD.map((text) => (
-                <th scope="col">{text}</th>
-              ))}
-            </tr>
-          </thead>
-          <tbody>{plan.needs.map(({ need, ifNot }) => figureRow([need, ifNot]))}</tbody>
-        </table>
+        <fieldset id="needs" hidden={plan.needs.length === 0}>
+          <legend>{CHECKLIST}</legend>
+          {plan.needs.map((need) => (
+            <label key={need.need}>
+              <input type="checkbox" /> {needText(need)}
+            </label>
+          ))}
+        </fieldset>
         {unfinished.map((text) => (
           <p class="doubt">{text}</p>
         ))}

@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { capital } from "../../harness/modes/evaluate/answer/phrases.ts";
 import { needOf } from "../../harness/modes/evaluate/answer/plan.ts";
-import { CANDIDATES } from "../../harness/modes/evaluate/candidates.ts";
+import { CANDIDATES, isRedlock } from "../../harness/modes/evaluate/candidates.ts";
 import type { Parameters } from "../../harness/modes/evaluate/evaluation.ts";
 import { faultFields, type Field, MAIN_FIELDS, NEEDS, problemOf, type Typed } from "./evaluation-form.ts";
 
@@ -55,10 +55,11 @@ function AlreadyRuns({ parameters: { alreadyRuns = [] }, onType }: Form): VNode 
     <details>
       <summary>Servers that you already run ({alreadyRuns.length} chosen)</summary>
       <div class="already-runs">
-        {CANDIDATES.map(({ name, title }) => (
+        {CANDIDATES.map(({ name, title, strategy }) => (
           <label>
             <input type="checkbox" checked={alreadyRuns.includes(name)} onChange={() => toggle(name)} />{" "}
             {capital(title)}
+            {isRedlock(name) && strategy === "coordinator" && ", with our coordinator"}
           </label>
         ))}
       </div>

@@ -108,8 +108,13 @@ const ASSUMPTIONS = {
   costPerServerPerYear: amount.optional(),
   /** The work of operating a system that is not in `alreadyRuns`. */
   costPerNewSystemPerYear: amount.optional(),
-  /** The products or candidates whose servers the team has, so that they cost nothing extra. */
+  /** The products or candidates whose servers the team has. */
   alreadyRuns: z.array(z.string().min(1).max(60)).optional(),
+  /** Without it, `redlock-3` and `redlock-5` in `alreadyRuns` name only servers, and the team has an ordinary client. */
+  usesCoordinator: z.boolean().optional(),
+  cannotUseNode: z.boolean().optional(),
+  /** The team would keep its Redlock servers without the lock, so they cost nothing extra. */
+  serversHaveOtherJob: z.boolean().optional(),
   /** A label for the costs. Every report prints it, so it may hold no markup. */
   currency: z
     .string()
@@ -127,6 +132,8 @@ function typed(field: string): z.ZodType<number> {
   return checked(field.endsWith("Ms") ? time : z.number(), (value) => whyRefused(field, value));
 }
 
+const NODE_IN_USE = "usesCoordinator says that you use our Node.js client; remove one of the two";
+
 const PROFILE_SCHEMA = knownFields({
   ...CHOICES,
   ...WORKLOAD,
@@ -140,6 +147,8 @@ const PROFILE_SCHEMA = knownFields({
   .superRefine((profile, context) => {
     for (const [field, message] of impossibleRates(profile))
       context.addIssue({ code: "custom", path: [field], message });
+    if (profile.usesCoordinator === true && profile.cannotUseNode === true)
+      context.addIssue({ code: "custom", path: ["cannotUseNode"], message: NODE_IN_USE });
   });
 
 export const PROFILE_FIELDS: readonly string[] = PROFILE_SCHEMA.keyof().options;

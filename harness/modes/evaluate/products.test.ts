@@ -27,7 +27,10 @@ test.each([
   ["aurora-postgresql", "postgres-advisory", "one PostgreSQL server"],
   ["Google Cloud SQL for PostgreSQL", "postgres-advisory", "one PostgreSQL server"],
   ["Apache ZooKeeper", "zookeeper", "ZooKeeper"],
-  ["Redlock-5", "redlock-5", "Redlock on five servers"],
+  ["Neon Postgres", "postgres-advisory", "one PostgreSQL server"],
+  ["ElastiCache for Redis (cluster mode enabled)", "sentinel", "Redis Cluster"],
+  ["ElastiCache for Valkey (cluster mode disabled)", "replicated", "managed Redis with a replica"],
+  ["Redlock-5", "redlock-5-unguarded", "unprotected Redlock on five servers"],
 ])("%s is looked up, and the answer says how it was read", (name, candidate, reading) => {
   const parameters = teamWith([name]);
   const text = textOf(decide([name]));
@@ -68,8 +71,8 @@ test.each([
   const [decision, without] = [decide([name]), decide([])];
 
   expect([decision.headings, decision.figures]).toEqual([without.headings, without.figures]);
-  expect(textOf(decision)).toMatch(new RegExp(`not measure ${name}.*may make the new servers needless`));
-  expect(textOf(decide([name, "ElastiCache"]))).not.toContain("needless");
+  expect(decision.inputs).toContain(`ignored ${name}`);
+  expect(decision.plan).toEqual(without.plan);
 });
 
 test("a proxy hides a failover from the guard, unless the team has another managed Redis", () => {
@@ -118,6 +121,12 @@ test.each([
 test.each([
   [{ costPerMinuteDown: -1 }, "costPerMinuteDown is wrong (it must not be negative)"],
   [{ costPerIncident: 1e30 }, "costPerIncident is wrong (it is too large"],
+  [{ ttlMs: 3 * 365 * 86_400_000 }, "ttlMs is wrong (it must not be longer than a year)"],
+  [
+    { ttlMs: 2000, faultsPerYear: { "holder-paused": 99_999_999 } },
+    "faultsPerYear.pause is wrong (the leases",
+  ],
+  [{ usesCoordinator: true, cannotUseNode: true }, "remove one of the two"],
   [{ ttlMs: 0 }, "ttlMs is wrong (it must be more than 0)"],
 ])("the profile %j is refused", (profile, message) => {
   expect(() => profileFromJson(profile, "p.json")).toThrow(message);

@@ -27,14 +27,16 @@ interface Product {
 interface Team {
   readonly alreadyRuns?: readonly string[] | undefined;
   readonly products?: readonly string[] | undefined;
+  readonly usesCoordinator?: boolean | undefined;
+  readonly cannotUseNode?: boolean | undefined;
 }
 
 const forEngines = (...services: readonly string[]): readonly string[] =>
   services.flatMap((name) =>
     ["", "Redis", "for Redis", "Valkey", "for Valkey"].map((end) => `${name} ${end}`),
   );
-const forPostgres = (...services: readonly string[]): readonly string[] =>
-  services.flatMap((name) => ["Postgres", "PostgreSQL", "for PostgreSQL"].map((end) => `${name} ${end}`));
+const inClusterMode = (state: string): readonly string[] =>
+  forEngines("ElastiCache").map((name) => `${name} cluster mode ${state}`);
 
 const PRODUCTS: readonly Product[] = [
   {
@@ -69,6 +71,7 @@ const PRODUCTS: readonly Product[] = [
       "OCI Cache",
       "Oracle OCI Cache",
       ...forEngines("ElastiCache", "Memorystore"),
+      ...inClusterMode("disabled"),
     ],
     runs: "replicated",
     readAs: "managed Redis with a replica",
@@ -89,13 +92,13 @@ const PRODUCTS: readonly Product[] = [
   },
   { names: ["Redis Sentinel", "Valkey Sentinel"], runs: "sentinel", readAs: "Redis Sentinel" },
   {
-    names: ["Redis Cluster", "Valkey Cluster"],
+    names: ["Redis Cluster", "Valkey Cluster", ...inClusterMode("enabled")],
     runs: "sentinel",
     readAs: "Redis Cluster, priced with the trials of Sentinel",
     trait: "cluster",
   },
   {
-    names: ["PostgreSQL", "Postgres", ...forPostgres("RDS", "Aurora", "Cloud SQL", "Database")],
+    names: ["PostgreSQL", "Postgres"],
     runs: "postgres-advisory",
     readAs: 'one PostgreSQL server (if it has a standby, write "postgres-row-sync")',
     trait: "database",
@@ -107,6 +110,8 @@ const PRODUCTS: readonly Product[] = [
 /** A vendor's "Redis" may or may not have a replica, so that name keeps its prefix, and is refused. A "key-value store" may be anything. */
 const VENDOR =
   /^(amazon|aws|apache|(microsoft )?azure|gcp|google( cloud(?! sql))?|heroku) (?!(cloud )?(redis|valkey)$|key value)/;
+/** Whoever hosts PostgreSQL, it has the same locks. */
+const POSTGRES_HOST = /^.+ (?=postgres(ql)?$)/;
 /** These systems have only one design, so the word adds nothing. */
 const CLUSTER_WORD = /(?<=^(etcd|zookeeper)) (cluster|ensemble)$/;
 const MEASURED_WORD =
@@ -114,8 +119,14 @@ const MEASURED_WORD =
 
 /** A name without its letter case, its spaces and a vendor's prefix. */
 function keyOf(name: string): string {
-  const words = name.toLowerCase().split(/[\s_-]+/);
-  return words.join(" ").trim().replace(VENDOR, "").replace(CLUSTER_WORD, "").replaceAll(" ", "");
+  const words = name.toLowerCase().split(/[\s_()-]+/);
+  return words
+    .join(" ")
+    .trim()
+    .replace(VENDOR, "")
+    .replace(POSTGRES_HOST, "")
+    .replace(CLUSTER_WORD, "")
+    .replaceAll(" ", "");
 }
 
 const BY_KEY: ReadonlyMap<string, Product> = new Map(
@@ -139,13 +150,20 @@ export function whyUnclear(name: string): string | undefined {
   return `the lab does not know which set-up ${JSON.stringify(name)} is. Write one of ${choices.join(", ")}, or a candidate such as "redlock-5"`;
 }
 
+/** Servers and client are two facts. A team that names only its Redlock servers has an ordinary client. */
+function candidateNamed(name: string, { usesCoordinator = false }: Team): string {
+  const runs = productNamed(name)?.runs ?? "";
+  return /^redlock-\d$/.test(runs) && !usesCoordinator ? `${runs}-unguarded` : runs;
+}
+
 /** Replaces each name by its candidate, and keeps the names as `products`. Both are sorted, so no order can matter. */
-export function resolveProducts({ alreadyRuns: names, products = names }: Team): {
+export function resolveProducts(team: Team): {
   alreadyRuns?: string[];
   products?: string[];
 } {
+  const { alreadyRuns: names, products = names } = team;
   if (names === undefined) return {};
-  const running = names.map((name) => productNamed(name)?.runs);
+  const running = names.map((name) => candidateNamed(name, team));
   return {
     alreadyRuns: CANDIDATE_NAMES.filter((name) => running.includes(name)),
     products: [...new Set(products)].toSorted(),
@@ -170,23 +188,23 @@ export function withoutStandIns<Stored extends Team>(team: Stored): Stored {
 }
 
 /** The reader of the page can untick a product's servers. */
-export function readingText({ alreadyRuns = [], products = [] }: Team): readonly string[] {
+export function readingText(team: Team): readonly string[] {
+  const { alreadyRuns = [], products = [] } = team;
   const readings = products.flatMap((name) => {
-    const { runs = "", readAs } = productNamed(name) ?? {};
+    const runs = candidateNamed(name, team);
     const title = CANDIDATES.find((candidate) => candidate.name === runs)?.title;
-    return alreadyRuns.includes(runs) ? `"${name}" as ${readAs ?? title ?? runs}` : [];
+    const reading = `"${name}" as ${productNamed(name)?.readAs ?? title ?? runs}`;
+    if (!alreadyRuns.includes(runs)) return [];
+    return runs === productNamed(name)?.runs
+      ? reading
+      : `${reading} (if you use our coordinator, set usesCoordinator)`;
   });
   return readings.length === 0 ? [] : [`The lab read ${readings.join("; ")}.`];
 }
 
-export function notComparedText({ products = [] }: Team, buysServers: boolean): readonly string[] {
+export function notComparedText({ products = [] }: Team): readonly string[] {
   const others = products.filter((name) => productNamed(name)?.runs === undefined);
-  if (others.length === 0) return [];
-  const them = others.length === 1 ? "it" : "one of them";
-  const hint = buysServers ? ` A lock on ${them} may make the new servers needless.` : "";
-  return [
-    `We did not measure ${listText(others)}, so the lab did not compare ${others.length === 1 ? "it" : "them"}.${hint}`,
-  ];
+  return others.length === 0 ? [] : [`The lab ignored ${listText(others)}, which we did not measure.`];
 }
 
 /** Whether all of the team's products on these servers have the trait. */
@@ -201,7 +219,8 @@ function hasTrait(
 }
 
 export function isOffered(candidate: Candidate, team: Team): boolean {
-  return candidate.settings.restartGuard !== true || !hasTrait(candidate, "proxied", team);
+  if (candidate.settings.restartGuard !== true) return true;
+  return team.cannotUseNode !== true && !hasTrait(candidate, "proxied", team);
 }
 
 export function isOnlyDatabase(candidate: Candidate, team: Team): boolean {

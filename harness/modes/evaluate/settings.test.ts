@@ -28,7 +28,7 @@ describe("a nightly job on one Redis that often restarts empty", () => {
 
     expect(text).toMatch(/^Turn on fsync.*Empty servers wait one TTL/);
     expect(text).toContain("Today one Redis costs 6 to 18,006");
-    expect(headings.slice(0, 2)).toEqual(["One Redis", "One Redis with fsync"]);
+    expect(headings.slice(0, 2)).toEqual(["One Redis (today)", "One Redis with fsync"]);
   });
 
   test("changes nothing if a second holder has no price", () => {
@@ -88,11 +88,11 @@ describe("the restart guard on managed Redis", () => {
   });
 });
 
-test("a team that does not need its five servers reads what retiring them saves", () => {
+test("a team that does not need its five servers is told to leave them", () => {
   const { text, headline } = answerFor({ alreadyRuns: ["redlock-5", "replicated"] });
 
-  expect(text).toMatch(/Other uses for these servers.*Retire them.*saves 2,899 a year/);
-  expect(headline).toContain("servers? No");
+  expect(text).toMatch(/Keep managed Redis with a replica. The lock costs 101 a year/);
+  expect(headline).toContain("servers? No: leave Redlock for managed Redis");
 });
 
 describe("a team whose servers restart empty", () => {
@@ -105,7 +105,7 @@ describe("a team whose servers restart empty", () => {
       costPerIncident: 20_000,
     });
 
-    expect(text).toContain("Retire them. Use managed Redis with a restart guard");
+    expect(text).toContain("Use our client's restart guard, which makes failovers safe");
     expect(JSON.stringify(risks)).toContain("if the old primary stops");
   });
 

@@ -8,7 +8,8 @@ const SAME_SERVERS = [
   ["single", "single-fsync", "single-guarded"],
   ["replicated", "replicated-guarded"],
   ["sentinel", "sentinel-wait"],
-  ["redlock-5", "redlock-5-fsync"],
+  ["redlock-3", "redlock-3-unguarded"],
+  ["redlock-5", "redlock-5-unguarded", "redlock-5-fsync"],
   ["zookeeper", "zookeeper-guarded"],
 ];
 

@@ -40,45 +40,59 @@ export function priceStoredTrials(options: EvaluateOptions, context: CommandCont
   return evaluationResult({ ...stored, parameters }, folder, options);
 }
 
+type Fields = Readonly<Record<string, unknown>>;
+type Warn = (line: string) => void;
+
 /** The set-up of the stored trials, with the user's numbers. */
-export function repriced(
-  stored: Parameters,
-  options: Partial<EvaluateOptions>,
-  warn: (line: string) => void,
-): Parameters {
-  const { from, backend, seed, profile, ...given } = options;
-  const wanted: Record<string, unknown> = {
-    ...(profile === undefined ? {} : readProfile(profile, warn)),
-    ...given,
-  };
+export function repriced(stored: Parameters, options: Partial<EvaluateOptions>, warn: Warn): Parameters {
+  const { from, backend, seed, profile, ...flags } = options;
+  const wanted: Fields = { ...(profile === undefined ? {} : readProfile(profile, warn)), ...flags };
   const setUp = Object.fromEntries(SET_UP_FIELDS.map((name) => [name, stored[name]]));
+  warnOfOtherSetUp(wanted, setUp, warn);
+
+  // A profile replaces the stored prices, so that two sets of numbers never mix. The shipped ones are only an example.
+  const keepsPrices = profile === undefined && typeof from === "string";
+  const kept: Fields = keepsPrices ? { ...stored, ...stored.pricedFor } : { purpose: stored.purpose };
+  const team: Fields = { ...setUp, ...kept, ...wanted };
+  const priced = parametersFrom({
+    ...team,
+    // The trials stay as they ran. The team's own workload goes into `pricedFor`.
+    ...setUp,
+    candidates: team["candidates"],
+    pricedFor: otherWorkloadOf(team, stored),
+    defaulted: LEASE_FIELDS.filter((name) => wanted[name] === undefined && wasAssumed(name, team)),
+    hasNamedCandidates: "candidates" in wanted || stored.hasNamedCandidates,
+    hasNamedPurpose: "purpose" in wanted || team["hasNamedPurpose"] === true,
+  });
+
+  // A profile with such a rate is refused. A stored evaluation must still open.
+  for (const [field, reason] of impossibleRates(priced))
+    warn(`The stored ${field} is wrong (${reason}). Give your numbers with --profile.`);
+  return withRunningLocks(priced, stored);
+}
+
+function warnOfOtherSetUp(wanted: Fields, setUp: Fields, warn: Warn): void {
   for (const [name, value] of Object.entries(setUp)) {
     const [own, found] = [settingText(wanted[name] ?? value), settingText(value)];
     if (!APPLIED.includes(name) && own !== found)
       warn(`The stored trials have ${name} ${found}. To measure ${own}, leave out --from.`);
   }
-  // A profile replaces the stored prices, so that two sets of numbers never mix. The shipped ones are only an example.
-  const keepsPrices = profile === undefined && typeof from === "string";
-  const prices = keepsPrices ? { ...stored, ...stored.pricedFor } : { purpose: stored.purpose };
-  const team: Record<string, unknown> = { ...setUp, ...prices, ...wanted };
-  const { ttlMs, holdMs, workers, candidates } = team;
-  const workload = { ttlMs, holdMs, ...(workers !== stored.workers && { workers }) };
-  const pricedFor = Object.entries(workload).some(([name, own]) => own !== setUp[name])
-    ? workload
-    : undefined;
-  const defaulted = LEASE_FIELDS.filter(
-    (name) =>
-      wanted[name] === undefined &&
-      ((keepsPrices ? stored.defaulted?.includes(name) : undefined) ?? team[name] === DEFAULTS[name]),
-  );
-  const hasNamedCandidates = "candidates" in wanted || stored.hasNamedCandidates;
-  const hasNamedPurpose = "purpose" in wanted || team["hasNamedPurpose"] === true;
-  const named = { hasNamedCandidates, hasNamedPurpose };
-  const priced = parametersFrom({ ...team, ...setUp, candidates, pricedFor, defaulted, ...named });
-  // A profile with such a rate is refused. A stored evaluation must still open.
-  for (const [field, reason] of impossibleRates(priced))
-    warn(`The stored ${field} is wrong (${reason}). Give your numbers with --profile.`);
-  // A lock that the team runs is a column, even if the user names others.
+}
+
+/** `undefined` if the team has the workload of the trials. */
+function otherWorkloadOf({ ttlMs, holdMs, workers }: Fields, stored: Parameters): Fields | undefined {
+  if (workers !== stored.workers) return { ttlMs, holdMs, workers };
+  return ttlMs === stored.ttlMs && holdMs === stored.holdMs ? undefined : { ttlMs, holdMs };
+}
+
+/** Stored prices say which numbers the lab assumed. Without that list, a number counts as assumed if it is the default. */
+function wasAssumed(name: (typeof LEASE_FIELDS)[number], team: Fields): boolean {
+  const { defaulted } = team;
+  return Array.isArray(defaulted) ? defaulted.includes(name) : team[name] === DEFAULTS[name];
+}
+
+/** A lock that the team runs is a column, even if the user names others. */
+function withRunningLocks(priced: Parameters, stored: Parameters): Parameters {
   const running = candidatesOf(stored)
     .filter(({ name, design }) => design !== "database" && priced.alreadyRuns?.includes(name) === true)
     .map(({ name }) => name);

@@ -1,12 +1,12 @@
 /** Words the move from what a team runs to one lock. The HTML report bundles this file. */
 import { listText } from "../../../model/list-text.ts";
-import { FSYNC, NO_JOINT_JUMP } from "../conditions.ts";
+import { isRedlock } from "../candidates.ts";
+import { FSYNC } from "../conditions.ts";
 import {
   type Column,
   type Comparison,
   costOf,
   countedPrices,
-  extraServers,
   hasTotal,
   type Price,
 } from "../pricing/comparison.ts";
@@ -19,6 +19,8 @@ const SETTING_CHANGES: Readonly<Record<string, string>> = {
   "single-fsync": "turn on fsync",
   "single-guarded": "use our client's restart guard, which makes restarts safe",
   "replicated-guarded": "use our client's restart guard, which makes failovers safe",
+  "redlock-3": "keep your servers, and use our coordinator on them",
+  "redlock-5": "keep your servers, and use our coordinator on them",
 };
 
 /** Such as `use etcd`, or `turn on fsync`. */
@@ -31,43 +33,30 @@ export function adviceText(lock: Column, parameters: Parameters): string {
   );
 }
 
-/** Another client can delay restarts instead, but does not notice that a server's clock has jumped. */
-export function needsClientForJumps(
-  { strategy, conditions }: Column,
-  { faultsPerYear }: Parameters,
-): boolean {
-  const doClocksJump = (faultsPerYear?.["clock-jump"] ?? 0) > 0;
-  return doClocksJump && strategy === "coordinator" && conditions.includes(NO_JOINT_JUMP);
-}
-
 /** What a team must know before it moves to this lock. */
-export function drawbacksOf(lock: Column, parameters: Parameters): readonly string[] {
-  const { isRunning, conditions, isManaged, strategy } = lock;
+export function drawbacksOf({ isRunning, conditions, strategy }: Column): readonly string[] {
   if (isRunning) return [];
   if (conditions.includes(FSYNC)) return ["With fsync, every write on that server is slower."];
-  if (strategy !== "coordinator") return [];
-  if (needsClientForJumps(lock, parameters))
-    return ["Our client is for Node.js. No server setting replaces its check of clock jumps."];
-  const delayed = isManaged === true ? "restart and failover" : "restart";
-  return [
-    `Our client is for Node.js. The server-side equivalent is to delay each ${delayed} by the longest TTL.`,
-  ];
+  return strategy === "coordinator" ? ["That needs our client, which is for Node.js."] : [];
 }
 
 /** For the headline, which names the servers and leaves their setting to the steps: `keep managed Redis`. */
 export function shortAdviceText(lock: Column, parameters: Parameters): string {
+  if (!isRedlock(lock.name) && parameters.alreadyRuns?.some(isRedlock) === true)
+    return `leave Redlock for ${lock.title}`;
   const isSetting =
     keepsServers(lock, parameters) && (lock.name in SETTING_CHANGES || lock.name === "replicated");
-  return isSetting ? `keep ${lock.title.replace(/ with .*/, "")}` : `${verbFor(lock)} ${lock.title}`;
+  if (!isSetting) return `${verbFor(lock)} ${lock.title}`;
+  return isRedlock(lock.name) ? adviceText(lock, parameters) : `keep ${lock.title.replace(/ with .*/, "")}`;
 }
 
 /** A lock with a total can lead only because a cheaper one lacks a number. New servers must then wait for that number. */
 export function isPurchaseInDoubt({ choice, isOpen, parameters }: Comparison): boolean {
-  return isOpen && choice !== undefined && extraServers(choice) > 0 && hasTotal(choice, parameters);
+  return isOpen && choice !== undefined && choice.newServers > 0 && hasTotal(choice, parameters);
 }
 
 /** A team that runs a database, such as PostgreSQL, may not use it for locks yet. */
-export const verbFor = ({ isRunning, title }: Column): string =>
+const verbFor = ({ isRunning, title }: Column): string =>
   isRunning && !/^an? /.test(title) ? "keep" : "use";
 
 /** Whether the team runs this lock, or another setting of its servers. */

@@ -7,9 +7,9 @@ import { type Decision, decisionOf } from "./decision.ts";
 export const asked = (forCase: Case, parameters: Parameters): Parameters =>
   forCase === "efficiency" ? { ...parameters, purpose: forCase } : { ...parameters, resource: forCase };
 
-export function textOf({ plan: { steps, needs }, breakEven, caveats }: Decision): string {
+export function textOf({ plan: { steps, needs }, inputs, breakEven, caveats }: Decision): string {
   const rows = needs.map(({ need, ifNot }) => `Needed: ${need}. If not: ${ifNot}.`);
-  return [...steps, ...rows, breakEven, ...caveats].join(" ");
+  return [...steps, ...rows, breakEven, inputs, ...caveats].join(" ");
 }
 
 export function answerOf(all: readonly CandidateResult[], forCase: Case, parameters: Parameters) {

@@ -106,13 +106,10 @@ test("for one database, the JSON names the cheapest technique that lost no commi
 });
 
 describe("locks that are no columns", () => {
-  test("a team that does not run managed Redis yet hears what hosting Redis itself costs", () => {
+  test("only a team that does not run managed Redis yet needs a provider", () => {
     const otherwise = (changes: Partial<Parameters>) => remedyOf(decide(changes), /managed/);
 
-    expect(otherwise({})).toMatch(/^Use Redlock on three servers: 1,804/);
-    expect(otherwise({ candidates: ["replicated", "redlock-5", "sentinel"] })).toMatch(
-      /^Use Redis Sentinel: 1,904/,
-    );
+    expect(otherwise({})).toBe("Use Redis Sentinel");
     expect(otherwise({ alreadyRuns: ["replicated"] })).toBeUndefined();
     expect(otherwise({ costPerMinuteDown: 1 })).toBeUndefined();
   });
@@ -189,7 +186,7 @@ test("the recommendation in the JSON follows the headline", () => {
 test.each(["costPerMinuteDown", "costPerServerPerYear", "failoverMs"])(
   "a team with Redlock hears that its saving needs %s",
   (field) => {
-    expect(decide({ alreadyRuns: ["redlock-5"], [field]: undefined }).caveats.join()).toContain(field);
+    expect(decide({ alreadyRuns: ["redlock-5"], [field]: undefined }).plan.steps.join()).toContain(field);
   },
 );
 
@@ -207,7 +204,6 @@ test("the answer names the costs that its table leaves out", () => {
 
   expect(damageOf({})).toContain("The damage counts only crashes and empty restarts.");
   expect(damageOf({ faultsPerYear })).toContain("The damage counts only crashes and paused holders.");
-  expect(decide({ alreadyRuns: ["redlock-5"] }).caveats.join()).toContain("servers cost 3,000");
 });
 
 describe("the safety rows", () => {

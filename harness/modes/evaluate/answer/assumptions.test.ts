@@ -95,6 +95,9 @@ describe("each field of a profile", () => {
       "resource",
       "maxRecoveryMs",
       "currency",
+      "usesCoordinator",
+      "cannotUseNode",
+      "serversHaveOtherJob",
     ];
 
     expect([...Object.keys(CHANGES), ...others].toSorted()).toEqual(PROFILE_FIELDS.toSorted());

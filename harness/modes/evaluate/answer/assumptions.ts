@@ -1,7 +1,8 @@
 /** What an answer rests on: the team's numbers, and what the run left out. The HTML report bundles this file. */
-import { CANDIDATES } from "../candidates.ts";
+import { type Candidate, CANDIDATES, isRedlock } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { FAULT_NAMES, type FaultName } from "../fault-list.ts";
+import { runningOf } from "../pricing/team-faults.ts";
 import { failsOverAfterLease, needsRenewal, teamLease, untriedLeaseText } from "../pricing/team-lease.ts";
 import { teamTitle } from "../products.ts";
 import { LAG_TEXT } from "./figures.ts";
@@ -13,6 +14,9 @@ const RESOURCE_TEXTS = {
   fenceable: "The resource can check a token.",
   neither: "The resource cannot check a token.",
 } as const;
+
+const PAID_SERVERS =
+  "Your Redlock servers count at their price. If you would keep them without the lock, set serversHaveOtherJob.";
 
 export function assumptionsOf(parameters: Parameters): readonly string[] {
   return [
@@ -53,17 +57,22 @@ function absentFaults(faults: readonly FaultName[]): readonly string[] {
 
 /** What the team said about itself. A forwarded report states it before any table. */
 export function inputsOf(parameters: Parameters): readonly string[] {
-  const running = CANDIDATES.filter(({ name }) => parameters.alreadyRuns?.includes(name)).map((lock) => ({
-    title: teamTitle(lock, parameters),
-  }));
+  const { cannotUseNode = false, serversHaveOtherJob = false } = parameters;
+  const running = runningOf(parameters);
+  const isPaid = ({ name }: Candidate): boolean => isRedlock(name) && !serversHaveOtherJob;
+  const free = running
+    .filter((lock) => !isPaid(lock))
+    .map((lock) => ({ title: teamTitle(lock, parameters) }));
   return [
     ...(parameters.purpose === "efficiency" ? ["A duplicate only wastes work."] : []),
     ...(needOf(parameters) === "correctness" ? ["A second holder does damage."] : []),
     ...(parameters.resource === undefined ? [] : [RESOURCE_TEXTS[parameters.resource]]),
-    `The numbers: ${numbersOf(parameters).join(", ")}.`,
-    ...(running.length === 0
+    `${numbersOf(parameters).join(", ")}.`,
+    ...(free.length === 0
       ? []
-      : [`You already run ${namesText(running)}, so those servers cost nothing extra.`]),
+      : [`You already run ${namesText(free)}, so those servers cost nothing extra.`]),
+    ...(running.some(isPaid) ? [PAID_SERVERS] : []),
+    ...(cannotUseNode ? ["You cannot use our Node.js client."] : []),
   ];
 }
 
@@ -75,7 +84,7 @@ function numbersOf(parameters: Parameters): readonly string[] {
     duration(teamLease(parameters)[name]) +
     (parameters.defaulted?.includes(name) === true ? " (assumed)" : "");
   return [
-    `the TTL is ${lease("ttlMs")}`,
+    `The TTL is ${lease("ttlMs")}`,
     `the work takes ${lease("holdMs")}`,
     ...given(parameters.faultsPerServerPerYear, (rate) => `a server fails ${frequencyText(rate)}`),
     ...given(parameters.repairMs, (ms) => `a repair takes ${duration(ms)}`),

@@ -6,21 +6,19 @@ import { countText } from "../../../model/number-text.ts";
 import { isRedlock, OWN_LOCK } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { type BreakEven, breakEvenOf, type UncertainPrice } from "../pricing/break-evens.ts";
-import { type Column, compare, type Comparison, lockCaseOf } from "../pricing/comparison.ts";
+import { choose, type Column, compare, type Comparison, lockCaseOf } from "../pricing/comparison.ts";
 import type { CandidateResult } from "../pricing/results.ts";
 import { teamLease } from "../pricing/team-lease.ts";
 import { notComparedText, readingText } from "../products.ts";
 import { isPurchaseInDoubt, shortAdviceText } from "./advice.ts";
-import { leftOut } from "./assumptions.ts";
+import { inputsOf, leftOut } from "./assumptions.ts";
 import { type Ask, askInProfile, caveatsOf } from "./caveats.ts";
 import { costRows, countedDamageText, operationRows, questionMarkText, type Row } from "./figures.ts";
-import { fiveServersText, isRedlockOnFive } from "./five-servers.ts";
-import { fallbackFor } from "./needs.ts";
+import { fiveServersText, isRedlockOnFive, isRedlockOnThree } from "./five-servers.ts";
 import { capital, duration, faultsText, money, sentence } from "./phrases.ts";
-import { needOf, type Plan, planOf } from "./plan.ts";
+import { isPresent, needOf, type Plan, planOf } from "./plan.ts";
 import { plannedComparison } from "./renewed-ttl.ts";
 import { type SafetyRow, safetyRows } from "./safety-rows.ts";
-import { atFullPrice, redlockServersText, savingWithoutRedlock } from "./spare-servers.ts";
 import { transactionText, withTransaction } from "./transaction.ts";
 
 export interface Decision {
@@ -34,6 +32,8 @@ export interface Decision {
   readonly plan: Plan;
   /** The advised column. Undefined if there is none. */
   readonly highlighted: Column | undefined;
+  /** What the team said about itself, and how the lab read that. */
+  readonly inputs: string;
   readonly headings: readonly string[];
   /** The yearly costs. */
   readonly figures: readonly Row[];
@@ -82,19 +82,19 @@ export function decisionOf(
     isDecided,
     plan: planOf(given, planned, ask),
     highlighted: needsLock || shown.choice?.design === "database" ? shown.choice : undefined,
-    headings: shown.columns.map(({ title }) => capital(title)),
+    inputs: [...inputsOf(parameters), ...readingText(parameters), ...notComparedText(parameters)].join(" "),
+    headings: shown.columns.map((lock) => capital(lock.title) + (isPresent(lock) ? " (today)" : "")),
     figures: costRows(shown),
     operations: operationRows(shown),
     risks: safetyRows(shown, candidates),
     breakEven: needsLock ? breakEvenTexts(shown, breakEvens).join(" ") : "",
     caveats: [
       ...transactionText(shown, candidates),
-      ...productTexts(shown, needsLock),
+      ...hostedText(shown),
       ...(planned === given ? [] : [`The table is for the plan's TTL of ${ttlText(planned)}.`]),
       ...(needsLock && shown.isOpen ? [] : questionMarkText(shown)),
       ...countedDamageText(shown, needsLock),
       ...(ownLock && bug === undefined ? [searchText(ownLock)] : []),
-      ...(needsLock ? redlockServersText(shown, ask) : []),
       ...caveatsOf(shown, ask),
       ...leftOut(parameters),
     ],
@@ -103,25 +103,14 @@ export function decisionOf(
 
 const ttlText = ({ parameters }: Comparison): string => duration(teamLease(parameters).ttlMs);
 
-/** If there is a lock to choose, its step names the products that were not compared. */
-function productTexts({ columns, parameters }: Comparison, needsLock: boolean): readonly string[] {
+function hostedText({ columns, parameters }: Comparison): readonly string[] {
   const hasHosted = columns.some(({ isManaged }) => isManaged === true) || readingText(parameters).length > 0;
-  const texts = [
-    ...readingText(parameters),
-    ...(needsLock ? [] : notComparedText(parameters, false)),
-    ...(hasHosted ? ["We tested no hosted service."] : []),
-  ];
-  return texts.length === 0 ? [] : [texts.join(" ")];
+  return hasHosted ? ["We tested no hosted service."] : [];
 }
 
-const fallbacksOf = (planned: Comparison): readonly (Comparison | undefined)[] => [
-  savingWithoutRedlock(planned) === undefined ? undefined : atFullPrice(planned),
-  ...(planned.choice?.conditions ?? []).map((condition) => fallbackFor(condition, planned)),
-];
-
-/** Each fallback, and each lock that wins at another price, gets a column, which shows its own risks. */
+/** Each lock that wins at another price gets a column, which shows its own risks. */
 function withNamedLocks(planned: Comparison, breakEvens: readonly PriceBreakEven[]): Comparison {
-  const names = [...fallbacksOf(planned), ...breakEvens].map((other) => other?.choice?.name);
+  const names = breakEvens.map(({ choice }) => choice.name);
   const isShown = (lock: Column): boolean => planned.columns.includes(lock) || names.includes(lock.name);
   return { ...planned, columns: planned.options.filter(isShown) };
 }
@@ -143,11 +132,10 @@ function breakEvenTexts(shown: Comparison, breakEvens: readonly PriceBreakEven[]
   const nearest = breakEvens.map(({ of, choice, side, price }) =>
     sentence(`${choice.title} wins if ${PRICED[of]} costs ${side} ${money(price, shown.parameters)}`),
   );
-  // Five servers are weighed against three wherever three are advised, even if only as a fallback.
-  const fiveServers = fiveServersText(
-    [shown, ...fallbacksOf(shown)].find((one) => one?.choice?.name === "redlock-3") ?? shown,
-  );
-  return [...nearest, ...fiveServers];
+  // Five servers are weighed against three wherever three are named, even if they win only at another price.
+  const redlocks = choose({ ...shown, options: shown.options.filter(({ name }) => isRedlock(name)) });
+  const namesThree = breakEvens.some(({ choice }) => isRedlockOnThree(choice));
+  return [...nearest, ...fiveServersText(namesThree ? redlocks : shown)];
 }
 
 /** Answers "Is Redlock worth five servers?", and names the plan's lock. */
@@ -170,14 +158,10 @@ function verdictOf(given: Comparison, planned: Comparison): Verdict {
 function doubtText(choice: Column, comparison: Comparison): string | undefined {
   const { columns, parameters } = comparison;
   const isFive = isRedlockOnFive(choice);
-  if (comparison.isOpen || (isFive && atFullPrice(comparison).isOpen))
-    return "It depends on missing numbers.";
-  // The servers that the team already runs count as free, although they may exist only for the lock.
-  if (isFive && savingWithoutRedlock(comparison) !== undefined)
-    return "No, unless your servers have another use.";
+  if (comparison.isOpen) return "It depends on missing numbers.";
   const unmeasuredFault = columns.find(isRedlockOnFive)?.perYear.assumed?.fault;
   if (unmeasuredFault !== undefined) return `Not measured under ${faultsText([unmeasuredFault])}.`;
-  if (!isFive || columns.some(({ name }) => name === "redlock-3")) return undefined;
+  if (!isFive || columns.some(isRedlockOnThree)) return undefined;
   return `Not measured against three: ${absenceText("redlock-3", parameters)}.`;
 }
 

@@ -47,7 +47,7 @@ export function costRows({ columns, parameters }: Comparison): readonly Row[] {
     qualifies(own) ? totalText(own, parameters) : "ruled out",
   );
   return [
-    row("Extra servers", ({ amounts }) => String(amounts.costPerServerPerYear)),
+    row("Paid servers", ({ amounts }) => String(amounts.costPerServerPerYear)),
     hasDowntime
       ? row("Downtime a year", ({ perYear }) => downtimeText(perYear))
       : row("Stop on a crash", (own) => stopText(own, "server-killed")),

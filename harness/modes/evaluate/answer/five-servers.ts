@@ -26,10 +26,14 @@ export function isRedlockOnFive({ name, servers }: Pick<Column, "name" | "server
   return isRedlock(name) && servers === 5;
 }
 
+export function isRedlockOnThree({ name, servers }: Pick<Column, "name" | "servers">): boolean {
+  return isRedlock(name) && servers === 3;
+}
+
 /** Empty unless Redlock on three servers wins. */
 export function fiveServersText(comparison: Comparison): readonly string[] {
   const { choice, columns, isOpen, parameters } = comparison;
-  if (choice?.name !== "redlock-3" || isOpen) return [];
+  if (choice === undefined || !isRedlockOnThree(choice) || isOpen) return [];
   const five = columns.filter(isRedlockOnFive);
   if (five.length === 0 && !parameters.candidates.includes("redlock-5"))
     return ["To see when five servers win, add redlock-5 to --candidates."];

@@ -1,9 +1,8 @@
 /** A team that does what the answer says must find that the table agrees. */
 import { candidates, lockStepOf, remedyOf, choiceOf, EXAMPLE, SHIPPED } from "../shipped-run.fixture.ts";
-import { fallbackFor } from "./needs.ts";
 import { fc, test } from "@fast-check/vitest";
 import { describe, expect } from "vitest";
-import type { Parameters } from "../evaluation.ts";
+import { type Parameters, parametersFrom } from "../evaluation.ts";
 import { evaluationMarkdown } from "../output/markdown.ts";
 import { resultsOf } from "../pricing/results.ts";
 import { anyProfile } from "../profiles.fixture.ts";
@@ -39,7 +38,8 @@ test.prop([anyTeam], { seed: 1, numRuns: 100 })(
     expect(lockStepOf(decision)).toContain(
       `costs ${totals[comparison.columns.indexOf(comparison.choice!)]!} a year`,
     );
-    expect(headings).toEqual(expect.arrayContaining(running.map(({ title }) => capital(title))));
+    const titles = headings.map((text) => text.replace(" (today)", ""));
+    expect(titles).toEqual(expect.arrayContaining(running.map(({ title }) => capital(title))));
   },
 );
 
@@ -50,38 +50,60 @@ describe("a team whose Redis often loses its keys", () => {
     faultsPerYear: { "empty-restart": 6 },
   };
 
-  test("reads every condition of the guard, and a lock that needs neither our library nor fsync", () => {
+  test("reads every condition of the guard", () => {
     const decision = decide({ ...team, alreadyRuns: ["replicated"] });
 
     expect(lockStepOf(decision)).toMatch(/^Use our client's restart guard.*Today .* costs 251 to 30,251\./);
     expect(decision.plan.needs.map(({ need }) => need).join()).toMatch(/Node.js.*old primary.*No eviction/);
-    expect(remedyOf(decision, /Node.js/)).toMatch(/^Use Redlock on three/);
-    expect(remedyOf(decision, /old primary/)).not.toContain("guard");
+    expect(remedyOf(decision, /Node.js/)).toContain("cannotUseNode");
   });
 
-  test("gets a fallback although it runs the guard, because its provider may leave the old primary running", () => {
-    expect(remedyOf(decide({ ...team, alreadyRuns: ["replicated-guarded"] }), /old primary/)).toContain(
-      "Redlock",
-    );
-  });
+  test("gets a plan without our client if it cannot use that, and reads which risk stays", () => {
+    const decision = decide({ ...team, alreadyRuns: ["replicated"], cannotUseNode: true });
 
-  test("is not sent from fsync to our library", () => {
-    const decision = decide({ ...team, alreadyRuns: ["single"], costPerMinuteDown: 1, costPerIncident: 150 });
-
-    expect(lockStepOf(decision)).toContain("Turn on fsync");
-    expect(remedyOf(decision, /appendfsync/)).toMatch(/^Keep one Redis as it is:/);
+    expect(JSON.stringify(decision.plan)).not.toMatch(/Node.js|guard|coordinator/);
+    expect(lockStepOf(decision)).toMatch(/It can have two holders after .*a clock jump/);
   });
 });
 
-test.prop([anyTeam], { seed: 1, numRuns: 100 })(
-  "no fallback has the condition that it is meant to escape",
-  (team) => {
-    const { comparison } = decide(team);
+describe("a team that names its three Redlock servers", () => {
+  const decideWith = (changes: Partial<Parameters>) =>
+    decide(parametersFrom({ ...EXAMPLE, resource: "neither", alreadyRuns: ["redlock-3"], ...changes }));
+  const restarts = { costPerIncident: 2000, faultsPerYear: { "empty-restart": 12 }, costPerMinuteDown: 1000 };
 
-    for (const condition of comparison.choice!.conditions)
-      expect(fallbackFor(condition, comparison)?.choice?.conditions ?? []).not.toContain(condition);
-  },
-);
+  test("has an ordinary client, unless it says otherwise", () => {
+    expect(decideWith(restarts).headings).toContain("Unprotected Redlock on three servers (today)");
+    expect(decideWith(restarts).headline).toContain("keep your servers, and use our coordinator");
+    expect(decideWith({ ...restarts, usesCoordinator: true }).headline).toContain("keep Redlock on three");
+  });
+
+  test("pays for them, unless they have another job", () => {
+    const alreadyRuns = ["redlock-3", "PostgreSQL"];
+    const cheap = { alreadyRuns, costPerMinuteDown: 1 };
+
+    expect(decideWith(cheap).headline).toContain("leave Redlock for a PostgreSQL advisory lock");
+    expect(decideWith({ ...cheap, serversHaveOtherJob: true }).headline).toContain(
+      "keep unprotected Redlock",
+    );
+  });
+});
+
+test.prop([anyTeam, fc.constantFrom({}, { usesCoordinator: true }, { cannotUseNode: true })], {
+  seed: 1,
+  numRuns: 100,
+})("no answer credits a defence that its plan does not include", (numbers, client) => {
+  const team = parametersFrom({ ...numbers, ...client });
+  const { highlighted, plan, comparison } = decide(team);
+  const { settings, delaysEmptyRestart } = highlighted!;
+  const needs = plan.needs.map(({ need }) => need).join();
+  const guarded = comparison.columns.filter((lock) => lock.settings.restartGuard === true);
+
+  expect(needs.includes("Our Node.js client")).toBe(settings.restartGuard === true);
+  expect(needs.includes("appendfsync always")).toBe(settings.persistence === "aof-always");
+  if (delaysEmptyRestart === true) expect(needs).toContain("Empty servers wait");
+  if (team.usesCoordinator !== true) expect(guarded.filter(({ isRunning }) => isRunning)).toEqual([]);
+  if (team.cannotUseNode === true) expect(guarded).toEqual([]);
+});
 
 describe("if three servers win", () => {
   const winnerAt = (rate: number, team: Parameters) =>
@@ -123,7 +145,7 @@ describe("if three servers win", () => {
     expect(winnerAt(0.95 * rate, team)).toBe("redlock-3");
   });
 
-  test("only without managed Redis, or only if the team's five servers cost money, the rate is given too", () => {
+  test("only at another price, or for a team that has five, the rate is given too", () => {
     expect(breakEvenOf({})).toMatch(/Five servers beat three if/);
     expect(decide({ alreadyRuns: ["redlock-5"], costPerMinuteDown: 1000 }).breakEven).toContain(
       "Five servers beat three if",
@@ -162,7 +184,7 @@ describe("a team that runs ZooKeeper", () => {
     const { plan, risks, headings } = decide(parameters);
 
     expect(JSON.stringify(plan)).toMatch(/Keep your servers, and use ZooKeeper.*autocreate=false/);
-    expect(headings).toEqual(expect.arrayContaining(["One Redis", "ZooKeeper"]));
+    expect(headings).toEqual(expect.arrayContaining(["One Redis (today)", "ZooKeeper (today)"]));
     expect(risks[0]!.cells.at(-1)!.risk).toBe("needs-setting");
   });
 
@@ -172,7 +194,7 @@ describe("a team that runs ZooKeeper", () => {
       parameters,
     );
 
-    expect([headings.at(-1), risks[0]!.cells.at(-1)!.risk]).toEqual(["ZooKeeper", "yes"]);
+    expect([headings.at(-1), risks[0]!.cells.at(-1)!.risk]).toEqual(["ZooKeeper (today)", "yes"]);
   });
 
   test("gets no guard that it left out when it names the candidates", () => {

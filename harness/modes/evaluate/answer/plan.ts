@@ -4,25 +4,18 @@
  *     1. Make a second run harmless, for example with an idempotency key. No lock stops a paused holder.
  *     2. Turn on fsync. The lock then costs 800 EUR a year: 300 for downtime and 500 for the change.
  */
+import { isRedlock } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import type { Case } from "../pricing/assessment.ts";
-import {
-  cheapest,
-  type Column,
-  type Comparison,
-  extraServers,
-  hasTotal,
-  qualifies,
-} from "../pricing/comparison.ts";
+import { cheapest, type Column, type Comparison, hasTotal, qualifies } from "../pricing/comparison.ts";
 import { teamLease } from "../pricing/team-lease.ts";
-import { notComparedText } from "../products.ts";
+import { runningOf } from "../pricing/team-faults.ts";
 import { adviceText, costPartsText, drawbacksOf, isPurchaseInDoubt, yearlyText } from "./advice.ts";
 import { type Ask, missingText } from "./caveats.ts";
 import { totalText } from "./figures.ts";
 import { needsOf, type PlanNeed } from "./needs.ts";
-import { duration, sentence } from "./phrases.ts";
+import { duration, money, sentence } from "./phrases.ts";
 import { secondHolderText } from "./safety-rows.ts";
-import { retiredServersText } from "./spare-servers.ts";
 
 /** What the lock is for. `correctness` has no resource, and `unstated` has no purpose either. */
 export type Need = Case | "correctness" | "unstated";
@@ -46,11 +39,15 @@ export function needOf({ purpose, resource, hasNamedPurpose }: Parameters): Need
 }
 
 /** What protects the data, because no lock does. Empty if the team needs nothing. */
-export function protectionText(parameters: Parameters): string {
+export function protectionText(parameters: Parameters, lock?: Column): string {
+  const tokens =
+    lock?.strategy === "coordinator"
+      ? "Get fencing tokens with our client's option fencing"
+      : "Let the resource issue fencing tokens";
   const hasOneDatabase = parameters.resource === "transactional";
   return {
     transactional: TRANSACTION,
-    fenceable: `Let the resource issue fencing tokens, and check them on reads and writes. ${PAUSED}`,
+    fenceable: `${tokens}, and check them on reads and writes. ${PAUSED}`,
     neither: `Make a second run harmless, for example with an idempotency key. ${PAUSED}`,
     correctness: `Protect the data with ${SAFEGUARDS}. ${PAUSED}`,
     unstated: `Protect important data with ${SAFEGUARDS}. ${PAUSED}`,
@@ -61,12 +58,20 @@ export function protectionText(parameters: Parameters): string {
 /** @param given the comparison for the profile as it is, and `planned` the one for the plan's TTL. */
 export function planOf(given: Comparison, planned: Comparison, ask: Ask): Plan {
   const { choice, parameters } = planned;
-  const protection = protectionText(parameters);
+  const protection = protectionText(parameters, choice);
   if (needOf(parameters) === "transactional")
     return { steps: [protection, ...retiredServersText(parameters)], needs: [] };
-  const others = notComparedText(parameters, choice !== undefined && extraServers(choice) > 0);
-  const steps = [protection, [lockStep(given, planned), ...others].join(" "), ...missingText(planned, ask)];
-  return { steps: steps.filter((text) => text !== ""), needs: needsOf(given, planned) };
+  const steps = [protection, lockStep(given, planned), ...missingText(planned, ask)];
+  return { steps: steps.filter((text) => text !== ""), needs: needsOf(planned) };
+}
+
+/** For a team that runs Redlock, and needs no separate lock. */
+function retiredServersText(parameters: Parameters): readonly string[] {
+  const { costPerServerPerYear = 0, serversHaveOtherJob = false } = parameters;
+  const redlocks = runningOf(parameters).filter(({ name }) => isRedlock(name));
+  const cost = Math.max(0, ...redlocks.map(({ servers }) => servers)) * costPerServerPerYear;
+  if (cost === 0 || serversHaveOtherJob) return [];
+  return [`Retiring your Redlock servers saves ${money(cost, parameters)} a year.`];
 }
 
 function lockStep(given: Comparison, planned: Comparison): string {
@@ -74,14 +79,14 @@ function lockStep(given: Comparison, planned: Comparison): string {
   if (choice === undefined) return withoutChoice(planned);
   const advice = adviceText(choice, parameters);
   if (isPurchaseInDoubt(planned)) return `Buy no server yet. So far, ${choice.title} has the lowest total.`;
-  if (isOpen) return [`For now, ${advice}.`, ...drawbacksOf(choice, parameters)].join(" ");
+  if (isOpen) return [`For now, ${advice}.`, ...drawbacksOf(choice)].join(" ");
   const cost = yearlyText(choice, parameters);
   const isUnchanged = isPresent(choice) && planned === given;
   const ttlChange = `set the TTL to ${duration(teamLease(parameters).ttlMs)} and renew it`;
   const isAlone = columns.every((own) => own === choice || !qualifies(own));
   return [
     sentence(planned === given ? advice : `${advice}, ${ttlChange}`),
-    ...drawbacksOf(choice, parameters),
+    ...drawbacksOf(choice),
     ...(cost === undefined
       ? []
       : [`The lock ${isUnchanged ? "" : "then "}costs ${cost}${costPartsText(choice, parameters)}.`]),
@@ -92,7 +97,7 @@ function lockStep(given: Comparison, planned: Comparison): string {
 }
 
 /** A team that runs PostgreSQL beside its Redis has the servers of an advisory lock, but not that lock. */
-function isPresent({ isRunning, amounts }: Column): boolean {
+export function isPresent({ isRunning, amounts }: Column): boolean {
   return isRunning && amounts.costPerChange === 0;
 }
 

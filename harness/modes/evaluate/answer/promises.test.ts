@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import { CANDIDATE_NAMES } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { evaluationJson } from "../output/render.ts";
-import { compare, extraServers, hasTotal, lockCaseOf, qualifies } from "../pricing/comparison.ts";
+import { compare, hasTotal, lockCaseOf, qualifies } from "../pricing/comparison.ts";
 import { teamLease, withLease } from "../pricing/team-lease.ts";
 import { resolveProducts } from "../products.ts";
 import { anyCase, anyProfile, magnitude } from "../profiles.fixture.ts";
@@ -57,10 +57,12 @@ test.prop([fc.oneof(anyNumbers, longLease), anyNames], SEEDED)(
     if (team.resource === "transactional") return;
     expect(answers).toContainEqual({ case: lockCaseOf(team), choice: lock.name, ttlMs: plan.ttlMs });
     expect(headline).toMatch(
-      new RegExp(`Buy no server yet|(use|keep) ${lock.title.replace(/ with .*/, "")}`),
+      new RegExp(
+        `Buy no server yet|use our coordinator|(use|keep|leave Redlock for) ${lock.title.replace(/ with .*/, "")}`,
+      ),
     );
     if (!hasTotal(lock, parameters)) {
-      expect([extraServers(lock), comparison.isOpen]).toEqual([0, true]);
+      expect([lock.newServers, comparison.isOpen]).toEqual([0, true]);
       return;
     }
     expect(columns.filter((other, at) => qualifies(other) && totals[at]! < own)).toEqual([]);
@@ -117,7 +119,7 @@ test("the profile, changed as the plan says, gives the plan's lock at its price,
     expect(teamLease(decision.comparison.parameters).ttlMs).toBe(teamLease(changed).ttlMs);
     expect(winner.name, step).toBe(decision.highlighted!.name);
     if (!decision.comparison.isOpen) expect(step).toContain(`costs ${totalText(winner, changed)} a year`);
-    expect(extraServers(winner)).toBeLessThanOrEqual(extraServers(winnerOf(team)));
+    expect(winner.newServers).toBeLessThanOrEqual(winnerOf(team).newServers);
   }
   expect(changes).toEqual(new Set([true, false]));
 });

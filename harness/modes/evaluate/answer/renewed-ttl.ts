@@ -5,7 +5,7 @@
  * team's own Redis is enough.
  */
 import type { Parameters } from "../evaluation.ts";
-import { compare, type Comparison, extraServers, totalOf } from "../pricing/comparison.ts";
+import { compare, type Comparison, totalOf } from "../pricing/comparison.ts";
 import { withLease } from "../pricing/team-lease.ts";
 
 const RENEWED_TTL_MS = 10_000;
@@ -26,7 +26,6 @@ export function plannedComparison(given: Comparison, team: Parameters): Comparis
   const winner = renewed.choice;
   if (winner === undefined || renewed.isOpen) return given;
   const saved = totalOf(choice, team) - totalOf(winner, team);
-  const isWorthIt =
-    saved > SAVED_SHARE_MIN * costPerServerPerYear && extraServers(winner) <= extraServers(choice);
+  const isWorthIt = saved > SAVED_SHARE_MIN * costPerServerPerYear && winner.newServers <= choice.newServers;
   return isWorthIt ? renewed : given;
 }

@@ -1,5 +1,5 @@
 /** Renders an evaluation as evaluation.md: the answer, the matrix and all designs. The page and the JSON have the rest. */
-import { NEEDS_HEAD } from "../answer/needs.ts";
+import { CHECKLIST, needText } from "../answer/needs.ts";
 import { countText } from "../../../model/number-text.ts";
 import { markdownTable } from "../../../report/table.ts";
 import { markdownCode, markdownText, paragraphs, plainText } from "../../../report/text.ts";
@@ -9,7 +9,7 @@ import { faultLabel } from "../fault-list.ts";
 import { capital, safetyText } from "../answer/phrases.ts";
 import { limits, scope, unfinished } from "./render.ts";
 import { type CandidateResult, resultsOf } from "../pricing/results.ts";
-import { assumptionsOf, inputsOf } from "../answer/assumptions.ts";
+import { assumptionsOf } from "../answer/assumptions.ts";
 import { designTables } from "./tables.ts";
 
 type Lines = readonly string[];
@@ -20,11 +20,11 @@ export function evaluationMarkdown(evaluation: Evaluation): string {
   const document = paragraphs([
     ["# Lock evaluation"],
     ...answerMarkdown(decision),
-    inputsOf(evaluation.parameters),
+    [`Inputs: ${prose(decision.inputs)}`],
     tableMarkdown(decision),
-    [decision.breakEven, ...decision.caveats, UPKEEP]
-      .filter((text) => text !== "")
-      .map((text) => `- ${plainText(text).replaceAll("<", "&lt;")}`),
+    decision.breakEven === "" ? [] : [prose(decision.breakEven)],
+    ...checklistMarkdown(decision),
+    [[...decision.caveats, UPKEEP].map(prose).join(" ")],
     unfinished(evaluation).map(markdownText),
     ...matrixSection(evaluation, candidates),
     ...designTables(candidates, decision.comparison).flatMap(({ title, note, head, rows }) => [
@@ -39,28 +39,36 @@ export function evaluationMarkdown(evaluation: Evaluation): string {
   return `${document.trimEnd()}\n`;
 }
 
-export function answerMarkdown({ bug, headline, plan: { steps, needs } }: Decision): readonly Lines[] {
+export function answerMarkdown({ bug, headline, plan: { steps } }: Decision): readonly Lines[] {
   return [
     bug === undefined ? [] : [`**${markdownText(bug.text)}**`, `Replay: ${markdownCode(bug.replay)}`],
     [`**${headline}**`],
-    steps.map((step, at) => `${at + 1}. ${plainText(step).replaceAll("<", "&lt;")}`),
-    needs.length === 0
-      ? []
-      : markdownTable(
-          NEEDS_HEAD,
-          needs.map(({ need, ifNot }) => [need, ifNot]),
-        ),
+    steps.map((step, at) => `${at + 1}. ${prose(step)}`),
   ];
 }
 
-export function tableMarkdown({ headings, figures, operations, risks }: Decision): Lines {
+export function checklistMarkdown({ plan: { needs } }: Decision): readonly Lines[] {
+  return needs.length === 0 ? [] : [[CHECKLIST], needs.map((need) => `- [ ] ${needText(need)}`)];
+}
+
+const prose = (text: string): string => plainText(text).replaceAll("<", "&lt;");
+
+export function tableMarkdown({
+  headings,
+  figures,
+  operations,
+  risks,
+  comparison,
+  highlighted,
+}: Decision): Lines {
+  const marked = headings.map((text, at) => (comparison.columns[at] === highlighted ? `**${text}**` : text));
   const riskRows = risks.map(({ label, cells }) => [
     `${RISKS_HEADING} ${label}`,
     ...cells.map(({ text }) => text),
   ]);
   return headings.length === 0
     ? []
-    : markdownTable(["", ...headings], [...figures, ...operations, ...riskRows]);
+    : markdownTable(["", ...marked], [...figures, ...operations, ...riskRows]);
 }
 
 function matrixSection({ parameters }: Evaluation, candidates: readonly CandidateResult[]): readonly Lines[] {

@@ -1,12 +1,12 @@
 /** Renders an evaluation for the terminal and as JSON. */
-import { NEEDS_HEAD } from "../answer/needs.ts";
+import { CHECKLIST, needText } from "../answer/needs.ts";
 import type { Plan } from "../answer/plan.ts";
 import { listText } from "../../../model/list-text.ts";
 import { countText } from "../../../model/number-text.ts";
 import { textTable } from "../../../report/table.ts";
 import { paragraphs, plainText, truncate, WIDTH_DEFAULT, wrapLines } from "../../../report/text.ts";
 import { conclusionsOf } from "../answer/answers.ts";
-import { assumptionsOf, inputsOf } from "../answer/assumptions.ts";
+import { assumptionsOf } from "../answer/assumptions.ts";
 import { type Decision, decisionOf, RISKS_HEADING, UPKEEP } from "../answer/decision.ts";
 import { AMOUNT_ROWS, type Row } from "../answer/figures.ts";
 import { faultsText, namesText } from "../answer/phrases.ts";
@@ -67,30 +67,33 @@ function oneItemPerLine(fields: Readonly<Record<string, unknown>>): string {
 export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"): string {
   const { candidates } = resultsOf(evaluation);
   const decision = decisionOf(candidates, evaluation.parameters);
-  const { bug, headline, plan, breakEven, caveats } = decision;
-  const needs = plan.needs.map(({ need, ifNot }) => [need, ifNot]);
-  const notes = [...(detail === "quiet" ? [] : [breakEven]), ...unfinished(evaluation), ...caveats];
+  const { bug, headline, plan, inputs, breakEven, caveats } = decision;
+  const checklist = plan.needs.flatMap((need) => hanging("[ ] ", needText(need)));
   return paragraphs([
     bug === undefined ? [] : [...wrap(bug.text), `Replay: ${plainText(bug.replay)}`],
     wrap(headline),
     stepLines(plan),
-    needs.length === 0 ? [] : textTable([NEEDS_HEAD, ...needs], { width: WIDTH_DEFAULT }),
+    wrap(`Inputs: ${inputs}`),
     ...decisionTables(decision, detail),
-    notes.flatMap(wrap),
+    detail === "quiet" || breakEven === "" ? [] : wrap(breakEven),
+    checklist.length === 0 ? [] : [CHECKLIST, ...checklist],
+    [...unfinished(evaluation), ...caveats].flatMap(wrap),
     ...(detail === "verbose" ? detailLines(evaluation, candidates, decision) : []),
   ]);
 }
 
 /** A terminal is narrow, so each lock is a row. With prices, the totals hold the risks, and the plan names its own. */
 function decisionTables(
-  { headings, figures, operations, risks, comparison }: Decision,
+  { headings, figures, operations, risks, comparison, highlighted }: Decision,
   detail: Detail,
 ): Blocks {
   if (headings.length === 0) return [];
   const hasPrices = isPriced(comparison.parameters);
   const costs = hasPrices ? figures.slice(AMOUNT_ROWS) : figures;
   const head = ["Lock", ...costs.map(([label]) => (hasPrices ? label.replace(/ cost$/, "") : label))];
-  const rows = headings.map((lock, at) => [lock, ...costs.map((row) => row[at + 1] ?? "")]);
+  const marked = (lock: string, at: number): string =>
+    comparison.columns[at] === highlighted ? `> ${lock}` : lock;
+  const rows = headings.map((lock, at) => [marked(lock, at), ...costs.map((row) => row[at + 1] ?? "")]);
   const listed = (title: string, facts: readonly Row[]): Lines => {
     const lists = headings.map((lock, at) => [
       lock,
@@ -118,11 +121,12 @@ function costTables(rows: readonly Lines[]): Blocks {
 }
 
 export function stepLines({ steps }: Plan): readonly string[] {
-  return steps.flatMap((step, at) => {
-    const number = steps.length === 1 ? "" : `${at + 1}. `;
-    const lines = wrapLines(step, WIDTH_DEFAULT - number.length);
-    return lines.map((line, index) => (index === 0 ? number : " ".repeat(number.length)) + line);
-  });
+  return steps.flatMap((step, at) => hanging(steps.length === 1 ? "" : `${at + 1}. `, step));
+}
+
+function hanging(marker: string, text: string): Lines {
+  const lines = wrapLines(text, WIDTH_DEFAULT - marker.length);
+  return lines.map((line, index) => (index === 0 ? marker : " ".repeat(marker.length)) + line);
 }
 
 function detailLines(
@@ -136,7 +140,7 @@ function detailLines(
       ...textTable([head, ...rows], { right: [...head.keys()].slice(1), width: WIDTH_DEFAULT }),
       ...wrap(note),
     ]),
-    [...inputsOf(evaluation.parameters), ...assumptionsOf(comparison.parameters), UPKEEP].flatMap(wrap),
+    [...assumptionsOf(comparison.parameters), UPKEEP].flatMap(wrap),
     wrap([scope(evaluation), ...limits(evaluation), ...disagreements(evaluation)].join(" ")),
   ];
 }

@@ -28,6 +28,8 @@ export interface Flip {
 
 /** An assumed downtime of up to this share of a difference does not change its first digit. */
 const ASSUMED_SHARE_MAX = 0.05;
+/** No team reaches a price of this many times its own, and of as many servers for a year. */
+const REACH = 1000;
 /** Amounts that differ by less are equal, apart from rounding errors. */
 const AMOUNT_MIN = 1e-9;
 /** The table rounds its costs, so two locks can take turns near a break-even. The winner is checked at these distances. */
@@ -38,7 +40,9 @@ export function breakEvenOf(of: UncertainPrice, comparison: Comparison): BreakEv
   const flips = flipsOf(of, comparison);
   const own = comparison.parameters[of] ?? 0;
   const distance = ({ value }: Flip): number => (own === 0 ? value : Math.max(value / own, own / value));
-  for (const flip of flips.toSorted((left, right) => distance(left) - distance(right))) {
+  const priceMax = REACH * Math.max(own, comparison.parameters.costPerServerPerYear ?? 0);
+  const reachable = flips.filter(({ value }) => value <= priceMax);
+  for (const flip of reachable.toSorted((left, right) => distance(left) - distance(right))) {
     const side = flip.value >= own ? "over" : "under";
     const price = roundedPrice(flip, side, flips);
     const choice = flip[side];

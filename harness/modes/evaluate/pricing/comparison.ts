@@ -13,7 +13,14 @@
  * A setting competes only if it is as safe as the present one, and saves more than the trials vary.
  */
 import { hostsOwnReplica, isOffered, teamTitle } from "../products.ts";
-import { CANDIDATES, extraServersOf, isNewSystem, OWN_LOCK } from "../candidates.ts";
+import {
+  CANDIDATES,
+  extraServersOf,
+  isNewSystem,
+  isRedlock,
+  OWN_LOCK,
+  paidServersOf,
+} from "../candidates.ts";
 import { settingsOf } from "../settings.ts";
 import type { Parameters } from "../evaluation.ts";
 import { assess, type Assessment, type Case, missesRecoveryLimit, needsRepair } from "./assessment.ts";
@@ -37,8 +44,10 @@ export type Price = (typeof PRICES)[number];
 export type Exclusion = "bug" | "limit" | "broken" | "stuck" | "undecided" | "unchecked" | "unpriced";
 
 export interface Column extends CandidateResult, Assessment {
-  /** What each price is paid for in a year: extra servers, minutes down, second holders, new systems and changes. NaN if unknown. */
+  /** What each price is paid for in a year: servers, minutes down, second holders, new systems and changes. NaN if unknown. */
   readonly amounts: Readonly<Record<Price, number>>;
+  /** The servers that the team would have to buy. */
+  readonly newServers: number;
   readonly exclusion: Exclusion | undefined;
   /** Whether the team runs it today. */
   readonly isRunning: boolean;
@@ -63,6 +72,7 @@ export interface Comparison extends CostTable {
 }
 
 const USUAL_COLUMNS = ["single", "replicated", "redlock-3", "redlock-5"];
+const LATER_CANDIDATES = ["replicated-guarded", "redlock-3-unguarded"];
 /** Less downtime a year than this is no reason to change a setting. */
 const SAVED_SECONDS_MIN = 1;
 const WASTE_MAX = 0.1;
@@ -90,12 +100,13 @@ function groupsOf(forCase: Case, parameters: Parameters): CostTable["groups"] {
   return [OWN_LOCK, ...USUAL_COLUMNS, ...alreadyRuns, ...withinReach].map(settingsOf);
 }
 
-/** Files before 0.8.0 do not record it. Their default candidates were all designs on plain Redis, except a later one. */
+/** Files before 0.8.0 do not record it. Their default candidates were all designs on plain Redis, except the later ones. */
 function namesCandidates({ hasNamedCandidates, candidates }: Parameters): boolean {
   return (
     hasNamedCandidates ??
     CANDIDATES.some(
-      ({ name, system }) => system === "redis" && name !== "replicated-guarded" && !candidates.includes(name),
+      ({ name, system }) =>
+        system === "redis" && !LATER_CANDIDATES.includes(name) && !candidates.includes(name),
     )
   );
 }
@@ -129,12 +140,13 @@ function columnOf(result: CandidateResult, forCase: Case, parameters: Parameters
   return {
     ...assessed,
     amounts: {
-      costPerServerPerYear: newServers,
+      costPerServerPerYear: paidServersOf(result, parameters),
       costPerMinuteDown: (year?.downtimeSeconds ?? NaN) / 60,
       costPerIncident: year?.incidents?.high ?? NaN,
       costPerNewSystemPerYear: Number(isNewSystem(result, alreadyRuns)),
       costPerChange: changesOf(result, parameters),
     },
+    newServers,
     exclusion: exclusionOf(assessed, forCase, parameters),
     isRunning: result.name === OWN_LOCK ? newServers === 0 : alreadyRuns.includes(result.name),
   };
@@ -200,15 +212,11 @@ export function choose(table: CostTable): Comparison {
 /** If no lock has a total, the numbers that the team gave must do. */
 function withoutUnpricedPurchases(rivals: readonly Column[], parameters: Parameters): readonly Column[] {
   if (!isPriced(parameters) || !rivals.some((own) => hasTotal(own, parameters))) return rivals;
-  return rivals.filter((own) => hasTotal(own, parameters) || extraServers(own) === 0);
+  return rivals.filter((own) => hasTotal(own, parameters) || own.newServers === 0);
 }
 
 export function hasTotal(column: Column, parameters: Parameters): boolean {
   return !Number.isNaN(totalOf(column, parameters));
-}
-
-export function extraServers({ amounts }: Column): number {
-  return amounts.costPerServerPerYear;
 }
 
 /** The options that can win: each column's present setting, and those that improve on it. */
@@ -229,6 +237,8 @@ function presentSetting(names: readonly string[], options: readonly Column[]): C
 /** A setting must be as safe, and save damage or downtime. A saving that other trials could undo does not count. */
 function improves({ from, to }: Record<"from" | "to", Column>, parameters: Parameters): boolean {
   if (riskCount(to, parameters) > riskCount(from, parameters)) return false;
+  // Protecting a Redlock needs no saving, so it also wins a tie.
+  if (isRedlock(to.name) && riskCount(to, parameters) < riskCount(from, parameters)) return true;
   const savedSeconds = (from.perYear.downtimeRange?.low ?? NaN) - (to.perYear.downtimeRange?.high ?? NaN);
   return (
     ((parameters.costPerIncident ?? 0) > 0 && to.amounts.costPerIncident < from.amounts.costPerIncident) ||

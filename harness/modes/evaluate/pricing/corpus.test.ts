@@ -90,7 +90,6 @@ describe("a restart without a rate", () => {
 
     expect(lockStepOf(decision)).toContain("restart guard");
     expect(decision.caveats.join()).toContain("one planned failover or empty restart a year");
-    expect(remedyOf(decision, /Node.js/)).toMatch(/^Use Redlock on three/);
   });
 
   test("is not assumed if the team rates it as never happening", () => {
@@ -118,13 +117,10 @@ describe("the answer", () => {
     expect(decision.highlighted!.name).toBe(needsRenewal ? "redlock-3" : "replicated");
   });
 
-  test("offers a renewed TTL of 10 s before new servers, and prices the way out", () => {
+  test("offers a renewed TTL of 10 s before new servers", () => {
     const decision = decide("bank-buys-three");
 
     expect(decision.headline).toContain("No: keep managed Redis, with a TTL of 10 s.");
-    expect(remedyOf(decision, /renewed TTL of 10 s/)).toMatch(
-      /^Use Redlock on three servers: [\d,]+ EUR a year\. Our client is for Node\.js/,
-    );
   });
 
   test.each([
@@ -158,7 +154,7 @@ describe("the answer", () => {
     expect(decide("workflow-rows").plan.steps[0]).toContain("SELECT FOR UPDATE");
   });
 
-  test("has a remedy for each condition of a lock, also beside a fallback", () => {
+  test("has a remedy for each condition of a lock", () => {
     const conditions = candidates.flatMap((own) => (own.design === "database" ? [] : own.conditions));
     const withFsync = decisionOf(
       candidates,
@@ -166,7 +162,7 @@ describe("the answer", () => {
     );
 
     expect(conditions.filter((own) => !(own in NEEDS))).toEqual([]);
-    expect(remedyOf(withFsync, /appendfsync/)).toMatch(/^Keep one Redis/);
+    expect(remedyOf(withFsync, /appendfsync/)).toMatch(/^Delay each restart/);
     expect(remedyOf(withFsync, /eviction/)).toBe("Give the lock its own Redis");
     expect(remedyOf(decide("poller"), /etcd/)).toContain("Upgrade it");
   });

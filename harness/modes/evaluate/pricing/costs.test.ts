@@ -251,5 +251,7 @@ test.each([
   [["postgres-row-sync"], { "postgres-advisory": 0, "postgres-row-quorum": 1, single: 1 }],
 ])("a team that runs %j dismantles nothing, and pays for %j servers", (alreadyRuns, servers) => {
   for (const [name, count] of Object.entries(servers))
-    expect(estimate(resultOf(name), { ...EXAMPLE, alreadyRuns }).cost, name).toBe(600 * count);
+    expect(estimate(resultOf(name), { ...EXAMPLE, alreadyRuns, serversHaveOtherJob: true }).cost, name).toBe(
+      600 * count,
+    );
 });
