@@ -154,7 +154,7 @@ test("--from prices the shipped real run with a profile, and runs nothing", {
   expect(stored("unpriced").parameters.costPerMinuteDown).toBeUndefined();
 
   const narrowed = await lab("evaluate --from --profile dear.json --candidates single,redlock-5 --out two");
-  expect(narrowed.out).toMatch(/\n2\. Use Redlock on five servers.*Independent servers +Use one Redis/s);
+  expect(narrowed.out).toMatch(/\n2\. Use Redlock on five servers.*\[ \] Independent servers/s);
   expect(narrowed.out).toContain("Not measured against three");
 });
 

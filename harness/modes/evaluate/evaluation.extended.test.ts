@@ -75,7 +75,7 @@ test.each([
 
 test("every candidate gets the same seeds and a valid plan for every fault", () => {
   const plans = listTrials({ ...PARAMETERS, candidates: [...CANDIDATE_NAMES], rttMs: 5 }).map(planTrial);
-  expect(plans).toHaveLength(22 * 26 + 10 + 11);
+  expect(plans).toHaveLength(24 * 26 + 10 + 11);
   expect(new Set(plans.map(({ seed }) => seed)).size).toBe(12);
 });
 

@@ -8,7 +8,7 @@ const SAME_SERVERS = [
   ["single", "single-fsync", "single-guarded"],
   ["replicated", "replicated-guarded"],
   ["sentinel", "sentinel-wait"],
-  ["redlock-3", "redlock-3-unguarded"],
+  ["redlock-3", "redlock-3-unguarded", "redlock-3-fsync"],
   ["redlock-5", "redlock-5-unguarded", "redlock-5-fsync"],
   ["zookeeper", "zookeeper-guarded"],
 ];

@@ -203,8 +203,8 @@ test.each([
   },
   {
     team: "has-redlock",
-    choice: "redlock-5",
-    says: "Retiring the spare servers saves",
+    choice: "replicated",
+    says: "leave Redlock for managed Redis",
     numbers: {
       ttlMs: "15s",
       holdMs: 500,

@@ -73,8 +73,13 @@ describe("a team that names its three Redlock servers", () => {
 
   test("has an ordinary client, unless it says otherwise", () => {
     expect(decideWith(restarts).headings).toContain("Unprotected Redlock on three servers (today)");
-    expect(decideWith(restarts).headline).toContain("keep your servers, and use our coordinator");
+    const jumps = { ...restarts, faultsPerYear: { "empty-restart": 12, "clock-jump": 2 } };
+    expect(decideWith(jumps).headline).toContain("keep your servers, and use our coordinator");
     expect(decideWith({ ...restarts, usesCoordinator: true }).headline).toContain("keep Redlock on three");
+  });
+
+  test("needs no more servers to withstand restarts without Node.js", () => {
+    expect(decideWith({ ...restarts, cannotUseNode: true }).highlighted!.name).toBe("redlock-3-fsync");
   });
 
   test("pays for them, unless they have another job", () => {
@@ -100,6 +105,8 @@ test.prop([anyTeam, fc.constantFrom({}, { usesCoordinator: true }, { cannotUseNo
 
   expect(needs.includes("Our Node.js client")).toBe(settings.restartGuard === true);
   expect(needs.includes("appendfsync always")).toBe(settings.persistence === "aof-always");
+  if (settings.restartGuard === true && !highlighted!.name.startsWith("redlock"))
+    expect(needs).toContain("No proxy");
   if (delaysEmptyRestart === true) expect(needs).toContain("Empty servers wait");
   if (team.usesCoordinator !== true) expect(guarded.filter(({ isRunning }) => isRunning)).toEqual([]);
   if (team.cannotUseNode === true) expect(guarded).toEqual([]);

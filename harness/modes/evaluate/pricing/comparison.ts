@@ -72,7 +72,7 @@ export interface Comparison extends CostTable {
 }
 
 const USUAL_COLUMNS = ["single", "replicated", "redlock-3", "redlock-5"];
-const LATER_CANDIDATES = ["replicated-guarded", "redlock-3-unguarded"];
+const LATER_CANDIDATES = ["replicated-guarded", "redlock-3-unguarded", "redlock-3-fsync"];
 /** Less downtime a year than this is no reason to change a setting. */
 const SAVED_SECONDS_MIN = 1;
 const WASTE_MAX = 0.1;
