@@ -14,7 +14,7 @@ import {
   type SentCommand,
 } from "./ports/command.ts";
 import type { LockNode, NodeLook } from "./ports/node.ts";
-import { systemClock } from "./runtime/system.ts";
+import { readWallMs, systemClock } from "./runtime/system.ts";
 
 const COUNT_MAX = 26;
 const CODE_OF_A = 65;
@@ -109,7 +109,7 @@ class MapNode implements MemoryNode {
   #withCount({ draw, guard }: AcquireCommand | ExtendCommand, reply: NodeReply): NodeReply {
     if (draw === undefined || guard === undefined) return reply;
     this.#count = Math.max(this.#count, draw.floor) + (draw.takesCount ? nodeCountOf(guard.membership) : 0);
-    const nowMs = Date.now();
+    const nowMs = readWallMs();
     const counted = { count: this.#count, clock: { serverMs: nowMs, clientMs: nowMs } };
     return reply.kind === "granted" ? { kind: "granted", counted } : reply;
   }

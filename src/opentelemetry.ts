@@ -195,15 +195,9 @@ function record(instruments: Instruments, event: RedlockEvent, attributes: Attri
     case "extend-failed":
       instruments.extensions.add(1, { ...attributes, "redlock.outcome": event.code });
       return;
-    case "ended": {
-      const withEnding = { ...attributes, "redlock.ending": event.ending };
-      if (event.ending === "lost" || event.ending === "expired")
-        instruments.losses.add(1, { "redlock.ending": event.ending });
-      instruments.hold.record(event.heldMs, withEnding);
-      instruments.validityLeft.record(event.validityLeftMs, withEnding);
-      instruments.quorumMargin.record(event.quorumMargin, attributes);
+    case "ended":
+      recordEnd(instruments, event, attributes);
       return;
-    }
     case "released":
       if (event.hasFoundLoss === true) instruments.losses.add(1, { "redlock.ending": "lost" });
       instruments.release.record(event.tookMs, { ...attributes, "redlock.outcome": event.outcome });
@@ -223,4 +217,17 @@ function record(instruments: Instruments, event: RedlockEvent, attributes: Attri
     case "finding":
       for (const node of event.finding.nodes) instruments.nodeWarnings.add(1, { "redlock.node": node });
   }
+}
+
+function recordEnd(
+  instruments: Instruments,
+  event: RedlockEvent & { kind: "ended" },
+  attributes: Attributes,
+): void {
+  const withEnding = { ...attributes, "redlock.ending": event.ending };
+  if (event.ending === "lost" || event.ending === "expired")
+    instruments.losses.add(1, { "redlock.ending": event.ending });
+  instruments.hold.record(event.heldMs, withEnding);
+  instruments.validityLeft.record(event.validityLeftMs, withEnding);
+  instruments.quorumMargin.record(event.quorumMargin, attributes);
 }

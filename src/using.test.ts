@@ -230,7 +230,13 @@ describe("the code says whether the body has started", () => {
 
   test.each<[string, (signal: AbortSignal, lock: Lock) => unknown]>([
     ["returns too late", block],
-    ["throws its signal's reason", (signal) => (block(), signal.throwIfAborted())],
+    [
+      "throws its signal's reason",
+      (signal) => {
+        block();
+        signal.throwIfAborted();
+      },
+    ],
     ["extends too late", (_, lock) => (block(), lock.extend(1000))],
     ["waits with its signal", (signal) => (block(), delay(1, 0, { signal }))],
     ["extends after its own release", (_, lock) => lock.release().then(() => lock.extend(1000))],

@@ -47,13 +47,7 @@ export type { Injection, Moment, Some } from "./lab/fault-functions.ts";
 export type { Lab } from "./lab/lab.ts";
 export type { LabOptions, Workload } from "./lab/plan-lab.ts";
 export type { LabMatchers } from "./vitest/matchers.ts";
-export { toxic, type ToxicInjection, type ToxicOptions } from "./vitest/toxic.ts";
-export {
-  type Cluster,
-  type ClusterOptions,
-  type ProxiedServer,
-  type SectionLine,
-  type Service,
-  useCluster,
-} from "./vitest/use-cluster.ts";
+export { toxic, type ToxicInjection, type ToxicOptions } from "./cluster/toxic.ts";
+export type { Cluster, ProxiedServer, SectionLine, Service } from "./cluster/cluster.ts";
+export { type ClusterOptions, useCluster } from "./vitest/use-cluster.ts";
 export { useLab } from "./vitest/use-lab.ts";

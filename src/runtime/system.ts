@@ -71,9 +71,14 @@ function readMonotonicMs(hrtime: NodeJS.HRTime = process.hrtime): number {
 function watchMachine(): SuspendWatch {
   return new SuspendWatch({
     monotonicMs: () => readMonotonicMs(MACHINE_HRTIME),
-    wallMs: () => Date.now(),
+    wallMs: readWallMs,
     bootMs: () => uptime() * MILLIS_PER_SECOND,
   });
+}
+
+/** Milliseconds since 1970. It can jump, so no deadline may depend on it. */
+export function readWallMs(): number {
+  return Date.now();
 }
 
 export const systemClock = new SystemClock();

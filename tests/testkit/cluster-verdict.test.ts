@@ -182,7 +182,9 @@ describe("the test's own clients", () => {
     [cutLink("W3", "A", { forMs: 50, ...WHILE_HELD }), "W3 did not hold the lock then"],
   ])("are inconclusive if a fault waits for the holder, and then misses it (%#)", async (fault, reason) => {
     const { cluster, job } = await ownCluster();
-    await job("W1", async () => void (await cluster.inject(fault)));
+    await job("W1", async () => {
+      await cluster.inject(fault);
+    });
     await delay(100);
     await job("W2");
 

@@ -110,7 +110,8 @@ const LIMITS: readonly Limit[] = [
   {
     what: "a reply that stays late after its fault",
     reason: "Toxiproxy delivers all delayed bytes when a toxic ends",
-    isAskedFor: ({ faults }) => faults.some(({ fault }) => fault.kind === "slow-link" && fault.keepsLate === true),
+    isAskedFor: ({ faults }) =>
+      faults.some(({ fault }) => fault.kind === "slow-link" && fault.keepsLate === true),
   },
   {
     what: "deployment.behind",

@@ -65,7 +65,7 @@ describe("exploreOnServers", () => {
     tags: "extended",
   }, async () => {
     const { backend } = servers();
-    const slowed = Promise.withResolvers<void>();
+    const slowed = Promise.withResolvers<undefined>();
     const errors: unknown[] = [];
     let callCount = 0;
     const play: Backend["play"] = async (plan, context) => {
@@ -79,7 +79,7 @@ describe("exploreOnServers", () => {
       scheduleCount: ENOUGH,
       concurrency: 2,
       signal: new AbortController().signal,
-      onProgress: (_, { finding }) => finding && slowed.resolve(),
+      onProgress: (_, { finding }) => finding && slowed.resolve(undefined),
       onLateError: (error) => errors.push(error),
     });
 

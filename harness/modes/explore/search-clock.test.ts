@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { InterruptedError } from "../../model/errors.ts";
 import { SearchClock } from "./search-clock.ts";
 
-async function endless(stop: AbortSignal): Promise<never> {
+async function endless(stop: AbortSignal): Promise<number> {
   if (!stop.aborted) await once(stop, "abort");
   throw new InterruptedError("The run was interrupted.");
 }

@@ -24,34 +24,37 @@ import { withoutAbsent } from "../../model/without-absent.ts";
 /** For all findings together. */
 const SHRINKING_MAX_MS = 120_000;
 
+/** An error after a finding. No further run starts, because the lab may have stopped the lock to protect a user's server. */
+class LateError {
+  hasCome = false;
+  readonly #listener: Searching["listener"];
+
+  constructor(listener: Searching["listener"]) {
+    this.#listener = listener;
+  }
+
+  readonly note = (error: unknown): void => {
+    if (!this.hasCome)
+      this.#listener.note(`The search ended early, and reports what it had found. ${messageOf(error)}`);
+    this.hasCome = true;
+  };
+}
+
 export async function searchServers(asked: ExploreParameters, searching: Searching): Promise<Searched> {
   const { options, signal, context, listener } = searching;
   const planned = await planSearch(asked, searching);
   const { backend, question, targeted, omitted, probesAtOnce } = planned;
   const scenarios = targeted.plans.map(({ variant }) => variant);
-  // After an error, no further run starts. The lab may have stopped the lock to protect a server of the user's.
-  let hasError = false;
-  const onLateError = (error: unknown): void => {
-    if (!hasError)
-      listener.note(`The search ended early, and reports what it had found. ${messageOf(error)}`);
-    hasError = true;
-  };
+  const late = new LateError(listener);
   const { tally, failed, untried, generatedCount, dropped } = await runSchedules(
     planned,
     searching,
-    onLateError,
+    late.note,
   );
   const endMs = context.nowMs() + SHRINKING_MAX_MS;
-  const isOverdue = (): boolean => hasError || context.nowMs() >= endMs || searching.isOverdue();
-  const rules = {
-    backend,
-    signal,
-    allow: options.allow,
-    failOn: options.failOn,
-    accept: options.accept,
-    isOverdue,
-    onLateError,
-  };
+  const isOverdue = (): boolean => late.hasCome || context.nowMs() >= endMs || searching.isOverdue();
+  const { allow, failOn, accept } = options;
+  const rules = { backend, signal, allow, failOn, accept, isOverdue, onLateError: late.note };
   const limit = pLimit(options.concurrency ?? probesAtOnce ?? concurrencyOf(options));
   return {
     tally,
@@ -73,13 +76,13 @@ export async function searchServers(asked: ExploreParameters, searching: Searchi
     },
     probe: (plan) =>
       limit(async () => {
-        if (signal.aborted || hasError || backend.whyNot(plan) !== undefined) return undefined;
+        if (signal.aborted || late.hasCome || backend.whyNot(plan) !== undefined) return undefined;
         const experiment = judging(plan, { standard: searchStandard("safeguard", options.accept), backend });
         return await conduct(experiment, { backend, signal }).then(checkedSchedule, (error: unknown) => {
           // A search that is stopped must still report what it has found.
           if (error instanceof InterruptedError) return undefined;
           if (tally.failedIndex === undefined) throw error;
-          onLateError(error);
+          late.note(error);
           return undefined;
         });
       }),

@@ -39,21 +39,7 @@ export async function search(options: ExploreOptions, place: SearchPlace): Promi
   const lock = await clock.measure(signal, (stop) =>
     conduct(measuring, { backend, signal: stop, concurrency: 2 }),
   );
-  const shards = [options.shard ?? WHOLE];
-  if (lock === undefined) {
-    place.listener.note(STILL_MEASURING);
-    const nothing = { tally: EMPTY_TALLY, found: null, interrupted: false, timedOut: true } as const;
-    const durationMs = Math.round(context.nowMs() - startedMs);
-    return {
-      schema: EXPLORE_SCHEMA,
-      command,
-      question: asked,
-      durationMs,
-      ...nothing,
-      shards,
-      exitCode: exploreExitCode(nothing),
-    };
-  }
+  if (lock === undefined) return reportWithoutSchedules(options, place, startedMs);
   const { crashedPlan, ...facts } = lock;
   const measured = { ...asked, ...facts };
   const searchOn = backend.isDeterministic ? searchSimulated : searchServers;
@@ -92,8 +78,27 @@ export async function search(options: ExploreOptions, place: SearchPlace): Promi
     ...shown,
     ...(targeted && { targeted }),
     ...(dropped && { dropped }),
-    shards,
+    shards: [options.shard ?? WHOLE],
     exitCode: exploreExitCode({ tally, ...shown, ...ending }),
+  };
+}
+
+function reportWithoutSchedules(
+  options: ExploreOptions,
+  place: SearchPlace,
+  startedMs: number,
+): ExploreReport {
+  const { command, context, listener } = place;
+  listener.note(STILL_MEASURING);
+  const nothing = { tally: EMPTY_TALLY, found: null, interrupted: false, timedOut: true } as const;
+  return {
+    schema: EXPLORE_SCHEMA,
+    command,
+    question: parametersOf(options, context),
+    durationMs: Math.round(context.nowMs() - startedMs),
+    ...nothing,
+    shards: [options.shard ?? WHOLE],
+    exitCode: exploreExitCode(nothing),
   };
 }
 

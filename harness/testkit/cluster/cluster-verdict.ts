@@ -13,7 +13,7 @@ import {
 import { type ChaosRecord, withRestartsEnded } from "../../modes/chaos/watching/record.ts";
 import type { RunResult } from "../../verdict/run-result.ts";
 import type { ClusterFaults } from "./cluster-faults.ts";
-import { type ClusterWatch, PATIENCE_MS } from "./cluster-watch.ts";
+import { type ClusterWatch, PATIENCE_MS } from "../../modes/chaos/watching/cluster-watch.ts";
 import { inKitTerms } from "./kit-terms.ts";
 import { type ServiceJudge, serviceVerdict } from "./service-verdict.ts";
 

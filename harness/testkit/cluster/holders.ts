@@ -4,7 +4,7 @@ import { RandomStream } from "../../model/random-stream.ts";
 import { timeText } from "../../model/time-text.ts";
 import { aim, holdOf, type Target } from "../../modes/chaos/faults/aim.ts";
 import { isGranted, leaseEndMs } from "../../modes/chaos/watching/leases.ts";
-import { type ClusterWatch, PATIENCE_MS } from "./cluster-watch.ts";
+import { type ClusterWatch, PATIENCE_MS } from "../../modes/chaos/watching/cluster-watch.ts";
 import { inKitTerms } from "./kit-terms.ts";
 
 /** A service that prints lines has printed its first one this long after its first grant. */

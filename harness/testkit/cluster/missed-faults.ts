@@ -7,7 +7,7 @@ import { faultText } from "../../model/faults/fault-catalogue.ts";
 import { type Fault, faultTargets } from "../../model/faults/fault.ts";
 import { MARGIN_MS } from "../../modes/chaos/faults/pace.ts";
 import { isGranted, leaseEndMs, type ServiceLease } from "../../modes/chaos/watching/leases.ts";
-import type { ClusterWatch } from "./cluster-watch.ts";
+import type { ClusterWatch } from "../../modes/chaos/watching/cluster-watch.ts";
 import { HOLDER } from "./holder-faults.ts";
 
 export interface Applied {

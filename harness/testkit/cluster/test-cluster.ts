@@ -10,10 +10,10 @@ import { LEADER } from "../../model/faults/fault.ts";
 import { PORT_MAX } from "../../model/network.ts";
 import { parseInput } from "../../model/schema-errors.ts";
 import { strictObject } from "../../model/strict-object.ts";
-import type { Cluster, Given } from "../vitest/use-cluster.ts";
+import type { Cluster, Given } from "./cluster.ts";
 import { ClusterFaults } from "./cluster-faults.ts";
 import { verdictOf } from "./cluster-verdict.ts";
-import { ClusterWatch } from "./cluster-watch.ts";
+import { ClusterWatch } from "../../modes/chaos/watching/cluster-watch.ts";
 
 interface TestClusterOptions extends LiveOptions {
   readonly lockKey: readonly string[] | undefined;

@@ -104,7 +104,6 @@ class World {
     return decision === "won" ? yield* drawQuorumToken({ command, round, deadlineMs }, rules) : undefined;
   }
 
-  // oxlint-disable-next-line max-params
   #send(index: number, { floor, takesCount }: Draw, record: ReplyRecord, onReply: () => void): void {
     const node = this.nodes[index]!;
     const clockAt = (at: number) => EPOCH_MS + this.nowMs + this.offsetsMs.at(at)!;
@@ -198,10 +197,10 @@ test("a single master whose clock differs from the client's gives no token, and 
   ]);
 });
 
-test("the floor grows, exceeds the microseconds of createRedisCounter, and stays below 2^53", () => {
+test("the floor grows, exceeds the microseconds of createRedisCounter, and stays below 2^53", async () => {
   const times = fc.integer({ min: EPOCH_MS, max: Date.UTC(2071, 0, 1) });
 
-  fc.assert(
+  await fc.assert(
     fc.property(times, (timeMs) => {
       expect(floorAt(timeMs + 1) - floorAt(timeMs)).toBe(5000);
       expect(floorAt(timeMs - 24 * HOUR_MS)).toBeGreaterThan(1000 * timeMs);

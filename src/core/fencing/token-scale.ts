@@ -8,7 +8,8 @@
  */
 const MICROS_PER_MS = 1000;
 const NUMBERS_PER_MS = 5000;
-const FASTER_FROM_MS = Date.UTC(2026, 0, 1);
+/** The start of 2026, in UTC. */
+const FASTER_FROM_MS = 1_767_225_600_000;
 /** A clock that is decades ahead still leaves room for a million million draws. */
 const FLOOR_MAX = 9e15;
 

@@ -1,14 +1,14 @@
 /** Gives a test's cluster the watcher of `chaos`, for processes that the test starts itself. */
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import type { LiveCluster } from "../../execution/backends/real/live/live-cluster.ts";
-import type { ServiceSpec } from "../../execution/backends/real/live/service.ts";
-import type { ServiceProcess } from "../../execution/backends/real/live/service-process.ts";
-import { SerialQueue } from "../../execution/infra/async.ts";
-import type { AimParts } from "../../modes/chaos/faults/aim.ts";
-import { Progress } from "../../modes/chaos/progress.ts";
-import { lastOutput, Processes } from "../../modes/chaos/watching/processes.ts";
-import { ServiceWatch } from "../../modes/chaos/watching/service-watch.ts";
+import type { LiveCluster } from "../../../execution/backends/real/live/live-cluster.ts";
+import type { ServiceSpec } from "../../../execution/backends/real/live/service.ts";
+import type { ServiceProcess } from "../../../execution/backends/real/live/service-process.ts";
+import { SerialQueue } from "../../../execution/infra/async.ts";
+import type { AimParts } from "../faults/aim.ts";
+import { Progress } from "../progress.ts";
+import { lastOutput, Processes } from "./processes.ts";
+import { ServiceWatch } from "./service-watch.ts";
 
 /** How long the cluster waits for a service to lock, not counting a quarantine. */
 export const PATIENCE_MS = 15_000;
