@@ -204,7 +204,7 @@ test.each([
   {
     team: "has-redlock",
     choice: "replicated",
-    says: "leave Redlock for managed Redis",
+    says: "Use managed Redis with a replica",
     numbers: {
       ttlMs: "15s",
       holdMs: 500,
