@@ -84,22 +84,31 @@ export function slowRepliesTimeline(settings: LabSettings, options: SlowReplies)
 
 const OVERTAKEN = inOrder(event("W2", "write-judged"), event("W1", "write-judged"));
 
+/**
+ * W1 times its work from the grant, but its lease from the request. An acquire that draws a token from the nodes asks
+ * them up to three times, and each round may take a node timeout. The write must leave room for that.
+ */
+function tokenRoundsMs({ tokenSource, nodeTimeoutMs, ttlMs }: LabSettings): number {
+  return tokenSource === "quorum" ? Math.min(3 * nodeTimeoutMs, Math.floor(ttlMs / 4)) : 0;
+}
+
 function delayedWriteTimeline(settings: LabSettings): Timeline {
   requireTtl(settings, "S05", 200);
   const { ttlMs, driftFactor } = settings;
   const writeBeforeEndMs = 100;
   // A larger drift allowance moves the last safe moment to write forward.
   const driftMs = Math.max(0, Math.ceil(ttlMs * driftFactor) - writeBeforeEndMs / 2);
+  const earlierMs = driftMs + tokenRoundsMs(settings);
   return timeline(settings, {
     workers: [
       planWorker("W1", settings, {
         startWhen: after(applied("slow-resource")),
-        workMs: ttlMs - writeBeforeEndMs - driftMs,
+        workMs: ttlMs - writeBeforeEndMs - earlierMs,
       }),
       planWorker("W2", settings, { startWhen: after(granted("W1"), ttlMs + 10), waitMs: 200, workMs: 10 }),
     ],
     faults: [
-      inject("slow-resource", at(0), { kind: "slow-resource", worker: "W1", latencyMs: 500 + driftMs }),
+      inject("slow-resource", at(0), { kind: "slow-resource", worker: "W1", latencyMs: 500 + earlierMs }),
     ],
     preconditions: [inOrder(event("W1", "write-invoked"), event("W1", "belief-ended")), OVERTAKEN],
     events: [applied("slow-resource"), event("W1", "write-judged"), event("W2", "write-judged")],
