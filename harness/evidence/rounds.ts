@@ -74,6 +74,10 @@ const roundsByWrite = oncePerHistory(
 export const roundOf = (history: History, write: { readonly seq: number } | undefined): Round | undefined =>
   write && roundsByWrite(history).get(write.seq);
 
+/** The command of that round on the key's own node. */
+export const commandOf = (history: History, write: KeyWrite): CommandRun | undefined =>
+  roundOf(history, write)?.commands.find(({ node }) => node === write.node);
+
 const roundsByCall = oncePerHistory((history) => {
   const pairs = roundsOf(history).flatMap((round) =>
     [...new Set(round.calls?.map(({ id }) => id))].map((id) => ({ id, round })),

@@ -47,6 +47,7 @@ const HARMS: Readonly<Partial<Record<string, string>>> = {
   "missing-release": "A key was not released",
   "scriptless-release": "A key was not released",
   "missing-undo": "A failed acquire left its key",
+  "ignored-win": "An acquire set the key, and then gave up",
   "late-attempt": "An acquire that had given up took the key",
   "no-recovery": "The lock stayed blocked",
   "minority-failure": "The lock failed although a majority was healthy",

@@ -22,7 +22,8 @@ import { lastWrite } from "./causes/remedies/culprits.ts";
 import type { Advice } from "./causes/remedies/remedy.ts";
 import { formatMs } from "./checker.ts";
 import { findUncertainSpans } from "./redis/danger.ts";
-import { isLuckyExtension, remainingLocks } from "./redis/hygiene.ts";
+import { remainingLocks } from "./redis/leaks.ts";
+import { isLuckyExtension } from "./redis/wrong-changes.ts";
 import { findUnheardLosses } from "./redis/observed-grants.ts";
 import { isUntested, overdueFromMs } from "./redis/unexpiring-keys.ts";
 

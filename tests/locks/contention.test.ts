@@ -1,6 +1,7 @@
 /** The search tries contention, and takes the owner of a value from the commands. */
 import { describe, expect, test } from "vitest";
 import { checkSchedule } from "../../harness/modes/explore/check-schedule.ts";
+import { freedBeforeLastTry } from "../../harness/modes/explore/schedules/last-try.ts";
 import { minorityTrials } from "../../harness/modes/explore/schedules/minority-trials.ts";
 import { after, at } from "../../harness/model/plan/builders.ts";
 import { eventsOf } from "../../harness/model/history/events-of.ts";
@@ -74,6 +75,21 @@ test("a last try that wins, and is then given up, has a cause and a line", () =>
 
   expect(causes).toMatchObject([{ code: "missing-undo", severity: "bug" }]);
   expect(lineOf(causes[0])).toContain("redis.set(");
+});
+
+test.each([
+  ["ignores it", locks.LAST_TRY_IGNORED, [{ code: "missing-undo", severity: "bug" }]],
+  ["reads it first", locks.LAST_TRY_IGNORED.replace("if (Date.now()", "if (!isOurs && Date.now()"), []],
+])("the holder releases just before the last try of a waiter that %s", (_how, source, expected) => {
+  const first = checkSchedule(planOf(moduleOf(source), { schedule: "refused-waiter" }));
+  const { causes } = checkWithLines(freedBeforeLastTry(first)!);
+
+  expect(first.finding).toBeUndefined();
+  expect(causes).toMatchObject(expected);
+  for (const cause of causes) {
+    expect(lineOf(cause)).toContain("redis.set(");
+    expect(cause.fix).toMatch(/Look at the reply before/);
+  }
 });
 
 test("a command that the client sends again after a reconnect is no second attempt", () => {

@@ -603,6 +603,44 @@ const ROWS = {
     says: /after PTTL, which does not show/,
     fix: /Never take a key/,
   },
+  "takeover-with-read-value": {
+    ...pair(CORRECT.plain, (redis, base) => ({
+      async acquire(key, ttlMs, options) {
+        const [leftMs, value] = await Promise.all([redis.pttl(key), redis.get(key)]);
+        if (leftMs > 50 && leftMs < ttlMs / 2) await redis.eval(DELETE, 1, key, value ?? "");
+        return base.acquire(key, ttlMs, options);
+      },
+    })),
+    cause: "live-key-deleted",
+    line: "redis.eval(DELETE",
+    schedule: "release-errors",
+    fix: /Take over a key only after/,
+  },
+  "takeover-in-script": {
+    ...pair(
+      CORRECT.plain,
+      acquireBy(`if redis.call("get", KEYS[1]) and redis.call("pttl", KEYS[1]) > ARGV[2] / 2 then return 0 end
+        return redis.call("set", KEYS[1], ARGV[1], "PX", ARGV[2])`),
+    ),
+    cause: "overwrite",
+    line: LINE.ACQUIRE_SCRIPT,
+    schedule: "release-errors",
+    fix: /Never take a key/,
+  },
+  "expires-after-refusal": {
+    ...pair(CORRECT.plain, (redis, base) => ({
+      async acquire(key, ttlMs, options) {
+        const held = await base.acquire(key, ttlMs, options);
+        if (held === null) await redis.pexpire(key, ttlMs);
+        return held;
+      },
+    })),
+    cause: "unchecked-extension",
+    line: "redis.pexpire(key",
+    schedule: "release-errors",
+    says: /in an acquire that did not get the key/,
+    fix: /in one command/,
+  },
   "undo-by-del": {
     ...ofFamily("undo-by-del", { timeouts: true }),
     cause: "unchecked-delete",

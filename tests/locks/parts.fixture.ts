@@ -213,7 +213,7 @@ export const ownKeys =
     },
   });
 
-/** Rewrites its value during the lease, to one that the lab cannot relate to the owner. */
+/** Rewrites its value during the lease, to a word that all its leases share. */
 export const rewritesValue: Change = (redis, base) => ({
   async acquire(...request) {
     const held = await base.acquire(...request);

@@ -62,7 +62,8 @@ describe("in simulation", () => {
 describe("one schedule", () => {
   function alone(name: LockName): RunPlan {
     const plan = generateSchedule(0, { ...SEARCH, faultsMax: 0, strategy: moduleOf(name), nodeCount: 1 });
-    return { ...plan, workers: [planWorker("W1", plan.settings, { startWhen: at(0), workMs: 250 })] };
+    const twice = { startWhen: at(0), workMs: 250, acquireCount: 2, grantsMax: 0 };
+    return { ...plan, workers: [planWorker("W1", plan.settings, twice)] };
   }
 
   test("a lead gives no verdict without a rival", () => {

@@ -54,3 +54,23 @@ export function claimOn(claims: readonly string[], value: string): string | unde
 }
 
 const isPart = (part: string, whole: string): boolean => isId(part) && whole.includes(part);
+
+/**
+ * Whether two values differ only in their numbers and dates. A process that replaces its value in this way has renewed
+ * its lease. Otherwise it may have handed the key to another of its callers.
+ */
+export const hasSameOwner = (old: string, next: string): boolean =>
+  wordsOf(old) !== "" && wordsOf(old) === wordsOf(next);
+
+/**
+ * The words of a value, without its numbers and dates. They are sorted, because a Lua script may encode the fields of a
+ * table in any order.
+ */
+function wordsOf(value: string): string {
+  const withoutDates = value.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z?/g, "");
+  const words = withoutDates.match(/[a-z\d]+/gi) ?? [];
+  return words
+    .filter((word) => !/^\d+$/.test(word))
+    .sort()
+    .join();
+}

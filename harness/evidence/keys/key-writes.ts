@@ -13,12 +13,16 @@ export function writesOf({ events }: History, key: KeyLife): readonly ExpiryWrit
     .filter(({ value, by }) => value === key.value && by?.sender !== "lab");
 }
 
-/** The workers for which the key was set, if they were recorded. That is the sender, unless the write names an `owner`. */
-export function sendersOf(history: History, key: KeyLife): readonly string[] {
-  return writesOf(history, key).flatMap((write) =>
-    write.kind === "key-set" ? (write.owner ?? write.by?.worker ?? []) : [],
-  );
-}
+/**
+ * Whose value a write stored. A value belongs to the worker that first sent it. That is the sender of the write, unless
+ * the log of changes had seen the value before, and so named an `owner` (traffic/change-log.ts).
+ */
+export const ownerOf = (write: ExpiryWrite): string | undefined =>
+  write.kind === "key-set" ? (write.owner ?? write.by?.worker) : undefined;
+
+/** The workers for which the key was set, if they were recorded. */
+export const sendersOf = (history: History, key: KeyLife): readonly string[] =>
+  writesOf(history, key).flatMap((write) => ownerOf(write) ?? []);
 
 export function mayBeSetBy(history: History, key: KeyLife, worker: string): boolean {
   const senders = sendersOf(history, key);

@@ -1,5 +1,13 @@
 import { describe, expect, test } from "vitest";
-import { type At, extended, historyOf, hold, section, settled } from "../../model/history/history.fixture.ts";
+import {
+  type At,
+  extended,
+  historyOf,
+  hold,
+  keySet,
+  section,
+  settled,
+} from "../../model/history/history.fixture.ts";
 import { type Hold, holdsOf } from "./holds.ts";
 import type { Span } from "../moment.ts";
 
@@ -27,6 +35,22 @@ describe("holdsOf: the declared interval", () => {
     const found = onlyHold(...hold("W1/1", { at: 5, release: 100 }), deposed, ...settled(2000));
 
     expect(inMs(found.declared)).toEqual([[5, 80]]);
+  });
+
+  test.each([
+    ["leader", true, 880],
+    ["holder", false, 900],
+  ])("of a killed %s that has no deadline", (_who, isCampaign, endMs) => {
+    const call = { worker: "W1", call: "W1#1", resource: "orders" };
+    const found = onlyHold(
+      [0, { kind: "acquire-invoked", ...call, ttlMs: 1000, waitMs: 0, ...(isCampaign && { isCampaign }) }],
+      keySet(2, "A", "W1/1", { owner: "W1" }),
+      [5, { kind: "acquire-granted", ...call, hold: "W1/1", deadlineMs: null }],
+      [900, { kind: "worker-killed", worker: "W1" }],
+      ...settled(2000),
+    );
+
+    expect(inMs(found.declared)).toEqual([[5, endMs]]);
   });
 
   test("ends when the release is invoked", () => {

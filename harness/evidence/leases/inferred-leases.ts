@@ -12,6 +12,8 @@ import type { SpanMs } from "../moment.ts";
 import { workerPauses } from "../outages.ts";
 import { roundOf } from "../rounds.ts";
 import { acquiresOf, requestOf } from "./calls.ts";
+import { isElection } from "./election.ts";
+import { pollPauseMs } from "../../model/locks/leader-polls.ts";
 import { inferOwners } from "./inferred-owners.ts";
 import { sourceOf } from "../sources.ts";
 
@@ -23,7 +25,7 @@ export interface InferredLease {
   readonly expiryMs: number | undefined;
   /**
    * The worker's pauses, if its lease has no deadline and lasts until the lock reports a loss. A paused lock cannot
-   * report anything, so these spans are cut out of the lease.
+   * report anything, so these spans are cut out of the lease. So is the last moment of a killed leader.
    */
   readonly unableToReport: readonly SpanMs[];
 }
@@ -42,7 +44,8 @@ export function inferLease(history: History, grant: AcquireGranted): InferredLea
   return {
     value: owned?.value,
     expiryMs: leaseEndMs(history, grant, owned),
-    unableToReport: grant.deadlineMs === null ? pausesOf(history, grant.worker) : [],
+    unableToReport:
+      grant.deadlineMs === null ? [...pausesOf(history, grant.worker), ...lastPollOf(history, grant)] : [],
   };
 }
 
@@ -66,6 +69,16 @@ function pausesOf(history: History, worker: string): readonly SpanMs[] {
   return workerPauses(history)
     .filter((pause) => pause.worker === worker)
     .map(({ fromMs, toMs }) => ({ fromMs, toMs: toMs + graceMs }));
+}
+
+/** A killed leader cannot say when it last answered yes. That may have been one poll before its death. */
+function lastPollOf(history: History, grant: AcquireGranted): readonly SpanMs[] {
+  const death = eventsOf(history, "worker-killed").find(
+    ({ worker, seq }) => worker === grant.worker && seq > grant.seq,
+  );
+  if (death === undefined || !isElection(history)) return [];
+  const { atMs, ttlMs } = requestOf(history, grant);
+  return [{ fromMs: death.atMs - pollPauseMs(ttlMs, death.atMs - atMs), toMs: Infinity }];
 }
 
 /**

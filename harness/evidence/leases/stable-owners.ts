@@ -1,53 +1,138 @@
 /**
  * Some locks rewrite their value when they renew, for example from `9f2c41d7:1790000000988` to
  * `9f2c41d7:1790000001321`. Both values must count as one owner, or each renewal would look like a new holder.
+ *
+ * A value belongs to the caller that first sent it. So what the two values say does not matter, only who sent them.
  */
-import { type HistoryEvent, isDetail } from "../../model/history/event.ts";
+import { type EventOf, type HistoryEvent, isDetail } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 import { withoutAbsent } from "../../model/without-absent.ts";
 import type { KeyLife } from "../keys/key-life.ts";
 import { keyLives, livesOf } from "../keys/key-lives.ts";
-import { sendersOf, writesOf } from "../keys/key-writes.ts";
+import { type ExpiryWrite, ownerOf, sendersOf, writesOf } from "../keys/key-writes.ts";
 import { EXPIRY_PRECISION_MS } from "../keys/natural-expiry.ts";
-import { roundOf } from "../rounds.ts";
-import { acquiresOf, type Call, callsOf } from "./calls.ts";
+import { commandOf } from "../rounds.ts";
+import { acquiresOf, type Call, callsOf, callWithId } from "./calls.ts";
 
-interface Rewrites {
-  /** Maps each rewritten value to the first value of its lease. */
-  readonly firstValues: ReadonlyMap<string, string>;
-  /** The events that may have set a key again for the same owner. */
-  readonly writeSeqs: ReadonlySet<number>;
-  /** The deletes that were only the first half of replacing a value. */
-  readonly deleteSeqs: ReadonlySet<number>;
+type Grant = EventOf<"acquire-granted">;
+
+/** A key that took the place of another on one node, without a gap. */
+interface Replacement {
+  readonly old: KeyLife;
+  readonly next: KeyLife;
+  readonly write: ExpiryWrite;
 }
 
 /** The events, with each rewritten value replaced by the first one of its lease. */
 export function withStableOwners(history: History): readonly HistoryEvent[] {
-  const { firstValues, writeSeqs, deleteSeqs } = findRewrites(history);
+  const firstValues = new Map<string, string>();
+  const firstValueOf = (value: string): string => firstValues.get(value) ?? value;
+  const rewriteSeqs = new Set(keyLives(history).flatMap(laterSeqsOf));
+  const halfwayDeletes = new Set<HistoryEvent | undefined>();
+  for (const replacement of replacementsIn(history)) {
+    const { old, next, write } = replacement;
+    if (isSentByHolder(history, replacement)) firstValues.set(next.value, firstValueOf(old.value));
+    if (firstValueOf(next.value) !== firstValueOf(old.value)) continue;
+    rewriteSeqs.add(write.seq);
+    halfwayDeletes.add(deleteJustBefore(history, replacement));
+  }
+
   const events = history.events
-    .filter(({ seq }) => !deleteSeqs.has(seq))
-    .map((event) => (writeSeqs.has(event.seq) ? asExtension(history, event) : event));
+    .filter((event) => !halfwayDeletes.has(event))
+    .map((event) => (rewriteSeqs.has(event.seq) ? asExtension(history, event) : event));
   // Most locks never rewrite a value, and copying every event is slow.
-  if (firstValues.size === 0 && deleteSeqs.size === 0) return events;
-  return events.map((event, seq) => copyWithFirstValues(event, seq, firstValues));
+  if (firstValues.size === 0) return events;
+  return events.map((event, seq) => {
+    const copy = { ...event, seq };
+    if ("value" in copy) copy.value = firstValueOf(copy.value);
+    if ("claimedValue" in copy) copy.claimedValue = firstValueOf(copy.claimedValue);
+    return copy;
+  });
 }
 
-function findRewrites(history: History): Rewrites {
-  const firstValues = new Map<string, string>();
-  const firstValueOf = ({ value }: KeyLife): string => firstValues.get(value) ?? value;
-  const writeSeqs = new Set(keyLives(history).flatMap(laterSeqsOf));
-  const deleteSeqs = new Set<number>();
-  for (const { old, next } of successions(history)) {
-    if (isRenewal(history, old, next)) firstValues.set(next.value, firstValueOf(old));
-    const continuesLease = firstValueOf(next) === firstValueOf(old) && isAdjacent(old, next);
-    if (!continuesLease) continue;
-    const [writeSeq = 0] = next.seqs;
-    writeSeqs.add(writeSeq);
-    const before = eventBefore(history, writeSeq);
-    if (before !== undefined && isDeleteOf(old, before)) deleteSeqs.add(before.seq);
+/** Whether the caller that held the lock sent the new value, and nobody else ever did. */
+function isSentByHolder(history: History, replacement: Replacement): boolean {
+  const { old, next, write } = replacement;
+  const grant = runningGrant(history, write);
+  if (grant === undefined || sendersOf(history, old)[0] !== grant.worker) return false;
+  // The test lock `rewriting` stores the same word in each of its leases.
+  const creations = livesOf(history, next.value).flatMap((key) => writesOf(history, key).slice(0, 1));
+  const isOfOneLease = creations.every((creation) => latestGrant(history, creation) === grant);
+  const hasNamedOtherValue = old.end.kind === "deleted" && old.end.claimedValue !== old.value;
+  if (!isOfOneLease || hasNamedOtherValue) return false;
+
+  const [callId, ...otherIds] = commandOf(history, write)?.calls ?? [];
+  const call = otherIds.length === 0 ? callWithId(history, callId) : undefined;
+  if (call !== undefined) return call.kind === "extend" && call.hold === grant.hold;
+  return !mayBeWaiters(history, replacement, grant);
+}
+
+/** Real servers show only when a command ran. */
+const sentMsOf = (history: History, write: ExpiryWrite): number =>
+  commandOf(history, write)?.sentAtMs ?? write.atMs;
+
+/** The last grant that a process had got when it sent this value. */
+function latestGrant(history: History, write: ExpiryWrite): Grant | undefined {
+  const sentMs = sentMsOf(history, write);
+  return eventsOf(history, "acquire-granted").findLast(
+    ({ worker, resource, atMs }) =>
+      worker === ownerOf(write) && resource === write.resource && atMs <= sentMs,
+  );
+}
+
+/** The same, unless its caller had asked for the release by then. `release-note` leaves a word in its key. */
+function runningGrant(history: History, write: ExpiryWrite): Grant | undefined {
+  const grant = latestGrant(history, write);
+  const release = eventsOf(history, "release-invoked").find(({ hold }) => hold === grant?.hold);
+  return release === undefined || release.atMs > sentMsOf(history, write) ? grant : undefined;
+}
+
+/**
+ * A timer has no call, and real servers do not show which call sent a command. So if another caller of the process was
+ * waiting, the value may be its own. It is not if it replaced the old one in one step, and gave that caller no lock.
+ */
+function mayBeWaiters(history: History, replacement: Replacement, grant: Grant): boolean {
+  const { old, next, write } = replacement;
+  const isOneStep = history.events[old.seqs.at(-1) ?? -1] === write || isSwap(history, replacement);
+  const isGrantedOnKey = ({ returned }: Call): boolean =>
+    returned !== undefined && returned.code === undefined && returned.moment.atMs <= next.toMs;
+  return acquiresOf(history)
+    .filter(({ worker, resource }) => worker === grant.worker && resource === grant.resource)
+    .some((call) => isOpenAt(call, write.atMs) && (!isOneStep || isGrantedOnKey(call)));
+}
+
+/** A script that compares and replaces a value is recorded as a delete and a set, with the same step. */
+function isSwap(history: History, replacement: Replacement): boolean {
+  const step = deleteJustBefore(history, replacement)?.by?.step;
+  return step !== undefined && step === replacement.write.by?.step;
+}
+
+/** The delete of the old key, if no other change lies between it and the write. */
+function deleteJustBefore(
+  { events }: History,
+  { old, write }: Replacement,
+): EventOf<"key-deleted"> | undefined {
+  const ending = events[old.seqs.at(-1) ?? -1];
+  if (ending?.kind !== "key-deleted") return undefined;
+  return events.slice(ending.seq + 1, write.seq).every(({ kind }) => isDetail(kind)) ? ending : undefined;
+}
+
+/** In order of time. Redis keeps a key for up to a millisecond after its expiry, so that is no gap. */
+function replacementsIn(history: History): readonly Replacement[] {
+  const replacements: Replacement[] = [];
+  for (const lives of Map.groupBy(
+    keyLives(history),
+    ({ node, resource }) => `${node} ${resource}`,
+  ).values()) {
+    for (const [index, next] of lives.entries()) {
+      const old = lives[index - 1];
+      if (old === undefined || old.value === next.value) continue;
+      const [write] = next.fromMs - old.toMs <= EXPIRY_PRECISION_MS ? writesOf(history, next) : [];
+      if (write !== undefined) replacements.push({ old, next, write });
+    }
   }
-  return { firstValues, writeSeqs, deleteSeqs };
+  return replacements.sort((left, right) => left.next.fromMs - right.next.fromMs);
 }
 
 /** The events of a key, without the one that created it and the one that overwrote it. */
@@ -55,191 +140,18 @@ function laterSeqsOf({ seqs, end }: KeyLife): readonly number[] {
   return end.kind === "overwritten" ? seqs.slice(1, -1) : seqs.slice(1);
 }
 
-function isDeleteOf(key: KeyLife, event: HistoryEvent): boolean {
-  return event.kind === "key-deleted" && event.node === key.node && event.value === key.value;
-}
-
-function copyWithFirstValues(
-  event: HistoryEvent,
-  seq: number,
-  firstValues: Rewrites["firstValues"],
-): HistoryEvent {
-  const copy = { ...event, seq };
-  if ("value" in copy) copy.value = firstValues.get(copy.value) ?? copy.value;
-  if ("claimedValue" in copy) copy.claimedValue = firstValues.get(copy.claimedValue) ?? copy.claimedValue;
-  return copy;
-}
-
-/**
- * The event before this one, skipping details such as `command-run`. Each command is recorded before its effects, so such events
- * can lie between two changes of a key.
- */
-function eventBefore({ events }: History, seq: number): HistoryEvent | undefined {
-  let before = seq - 1;
-  while (isDetail(events[before]?.kind ?? "run-ended")) before -= 1;
-  return events[before];
-}
-
-/**
- * Some locks extend with SET instead of PEXPIRE. If a `key-set` falls within an extension, it becomes a `key-raised`.
- */
+/** Some locks extend with SET instead of PEXPIRE. If a `key-set` falls within an extension, it becomes a `key-raised`. */
 function asExtension(history: History, event: HistoryEvent): HistoryEvent {
   if (event.kind !== "key-set" || event.expiresInMs === null) return event;
-  const { seq, atMs, node, resource, value, expiresInMs, by, owner = by?.worker } = event;
-  if (openExtension(history, atMs, owner) === undefined) return event;
-  return withoutAbsent({
-    kind: "key-raised",
-    seq,
-    atMs,
-    node,
-    resource,
-    value,
-    claimedValue: value,
-    expiresInMs,
-    by,
-  });
-}
-
-function openExtension(history: History, atMs: number, sender: string | undefined): Call | undefined {
-  const mayBeSender = ({ worker }: Call): boolean => sender === undefined || worker === sender;
-  return callsOf(history).find((call) => call.kind === "extend" && mayBeSender(call) && isOpenAt(call, atMs));
-}
-
-function isOpenAt({ invoked, returned }: Call, atMs: number): boolean {
-  return invoked.atMs <= atMs && atMs <= (returned?.moment.atMs ?? Infinity);
-}
-
-/** Each value of a key with the one before it, in order of time. */
-function successions(history: History): readonly { readonly old: KeyLife; readonly next: KeyLife }[] {
-  const livesByKey = Map.groupBy(keyLives(history), ({ node, resource }) => `${node} ${resource}`);
-  return [...livesByKey.values()]
-    .flatMap((lives) => lives.slice(1).map((next, at) => ({ old: lives[at] ?? next, next })))
-    .filter(({ old, next }) => old.value !== next.value)
-    .sort((left, right) => left.next.fromMs - right.next.fromMs);
-}
-
-/** A JSON object with a string of at least 16 characters, one of which is a digit. */
-const JSON_WITH_LONG_ID = /^\{.*"(?=[^",]*\d)[^",]{16,}"/s;
-
-/** Whether the holder of the old value wrote the next one. The proof depends on how the old value ended. */
-function isRenewal(history: History, old: KeyLife, next: KeyLife): boolean {
-  const [oldSender] = sendersOf(history, old);
-  const [sender] = sendersOf(history, next);
-  const isSenderKnown = sender !== undefined;
-  const isOtherSender = isSenderKnown && oldSender !== undefined && oldSender !== sender;
-  if (isOtherSender || isTakeover(history, old, next)) return false;
-  if (isSwapByHolder(history, old, next)) return true;
-
-  switch (old.end.kind) {
-    case "overwritten":
-      // Values without words, such as two timestamps, say nothing about their owner. The sender must then be known.
-      return isSenderKnown ? wordsOf(old.value) === wordsOf(next.value) : hasSameOwner(old.value, next.value);
-    case "deleted":
-      return old.end.claimedValue === old.value && isSwap(history, old, next);
-    case "expired":
-    case "expired-by-jump":
-    case "expired-by-rate":
-      return (isSenderKnown && isSwap(history, old, next)) || hasSameId(old.value, next.value);
-    default:
-      return hasSameId(old.value, next.value);
-  }
-}
-
-/**
- * After a gap between two keys, equal words prove too little, because `host:1` and `host:2` are two owners. So both values
- * must be JSON with the same strings, and one string must be a long id.
- */
-function hasSameId(old: string, next: string): boolean {
-  const hasSameStrings = wordsOf(old) === wordsOf(next) && quotedStringsOf(old) === quotedStringsOf(next);
-  return hasSameStrings && JSON_WITH_LONG_ID.test(old);
-}
-
-/**
- * A key without an expiry may hold its deadline in its value. If it is replaced about one TTL after its last write, a
- * new holder has taken it over.
- */
-function isTakeover(history: History, old: KeyLife, next: KeyLife): boolean {
-  const lastWrite = writesOf(history, old).at(-1);
-  return lastWrite?.expiresInMs === null && next.fromMs - lastWrite.atMs >= 0.9 * history.header.ttlMs;
-}
-
-/**
- * Whether an extension replaced the old value with the new one.
- *
- * A script that compares and replaces a value is recorded as a delete and a set. A late undo followed by the next
- * attempt is recorded in the same way. The difference is that the script runs during an extension, and brings a value
- * that no node had before.
- */
-function isSwap(history: History, old: KeyLife, next: KeyLife): boolean {
-  const call = openExtension(history, next.fromMs, sendersOf(history, next)[0]);
-  if (call === undefined || !isAdjacent(old, next) || mayBeAcquired(history, next, call)) return false;
-  const oldPrecedesCall = livesOf(history, old.value).some(({ fromMs }) => fromMs <= call.invoked.atMs);
-  const isNextNew = livesOf(history, next.value).every(({ fromMs }) => fromMs >= call.invoked.atMs);
-  return oldPrecedesCall && isNextNew;
-}
-
-/**
- * Whether a lock that renews itself compared its value and replaced it, in one step. No call is open then, and the two
- * values may have nothing in common. A release may write a note in the same way, or hand the key to the next caller. So
- * the holder must not have called release yet, and its process must not be granted the new key.
- */
-function isSwapByHolder(history: History, old: KeyLife, next: KeyLife): boolean {
-  const [write] = writesOf(history, next);
-  const ending = history.events[old.seqs.at(-1) ?? -1];
-  const by = write?.by;
-  if (write === undefined || by === undefined) return false;
-  const hasCompared =
-    ending === write
-      ? by.condition === "IFEQ" || by.read === "watched"
-      : ending?.kind === "key-deleted" && ending.by?.step === by.step && ending.claimedValue === old.value;
-  if (!hasCompared) return false;
-
-  const grants = eventsOf(history, "acquire-granted").filter(
-    ({ worker, resource }) => worker === by.worker && resource === next.resource,
-  );
-  const held = grants.findLast(({ seq }) => seq < write.seq);
-  const isGrantedAnew = grants.some(({ seq, atMs }) => seq > write.seq && atMs <= next.toMs);
-  if (held === undefined || isGrantedAnew) return false;
-  const command = roundOf(history, write)?.commands.find(({ node }) => node === write.node);
-  const sentMs = command?.sentAtMs ?? write.atMs;
-  return eventsOf(history, "release-invoked").every(({ hold, atMs }) => hold !== held.hold || atMs > sentMs);
-}
-
-/** Whether another caller of the process was waiting, and the key may be its own instead of the extension's. */
-function mayBeAcquired(history: History, key: KeyLife, extension: Call): boolean {
-  const [write] = writesOf(history, key);
-  const before = eventBefore(history, write?.seq ?? 0);
-  const isOneStep = write?.by && before?.kind === "key-deleted" && before.by?.step === write.by.step;
-  if (isOneStep) return false;
-  const hasExtensionFailed = extension.returned?.code !== undefined;
-  if (write?.by?.condition !== "NX" && !hasExtensionFailed) return false;
-  return acquiresOf(history).some(
+  const { seq, atMs, node, resource, value, expiresInMs, by } = event;
+  const isInExtension = callsOf(history).some(
     (call) =>
-      call.worker === extension.worker && call.resource === key.resource && isOpenAt(call, key.fromMs),
+      call.kind === "extend" && call.worker === (ownerOf(event) ?? call.worker) && isOpenAt(call, atMs),
   );
+  if (!isInExtension) return event;
+  const key = { node, resource, value, claimedValue: value };
+  return withoutAbsent({ kind: "key-raised", seq, atMs, ...key, expiresInMs, by });
 }
 
-/** Redis keeps a key for up to a millisecond after its expiry. */
-const isAdjacent = (old: KeyLife, next: KeyLife): boolean => next.fromMs - old.toMs <= EXPIRY_PRECISION_MS;
-
-/**
- * Whether two values differ only in their numbers and dates. A process that replaces its value in this way has renewed
- * its lease. Otherwise it may have handed the key to another of its callers.
- */
-export const hasSameOwner = (old: string, next: string): boolean =>
-  wordsOf(old) !== "" && wordsOf(old) === wordsOf(next);
-
-/**
- * The words of a value, without its numbers and dates. They are sorted, because a Lua script may encode the fields of a
- * table in any order.
- */
-function wordsOf(value: string): string {
-  const withoutDates = value.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z?/g, "");
-  const words = withoutDates.match(/[a-z\d]+/gi) ?? [];
-  return words
-    .filter((word) => !/^\d+$/.test(word))
-    .sort()
-    .join();
-}
-
-const quotedStringsOf = (json: string): string => (json.match(/"[^"]*"/g) ?? []).sort().join();
+const isOpenAt = ({ invoked, returned }: Call, atMs: number): boolean =>
+  invoked.atMs <= atMs && atMs <= (returned?.moment.atMs ?? Infinity);

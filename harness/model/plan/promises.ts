@@ -23,3 +23,6 @@ export const DELAYED = "delayed";
 
 /** The id of the fault that keeps the blocker's release from a minority. */
 export const BLOCKING_CUT = "cut-blocker";
+
+/** The id of the waiter before whose last attempt the holder releases. */
+export const LAST_TRY = "waiter";

@@ -31,7 +31,7 @@ import { type Severity, worstOf } from "../../model/severity.ts";
 import { type Evidence, formatMs } from "../checker.ts";
 import { lateHolderIn } from "../late-holders.ts";
 import { findDangers } from "../redis/danger.ts";
-import { neverReleases } from "../redis/hygiene.ts";
+import { neverReleases } from "../redis/leaks.ts";
 import { hasLabTokens, LATE_TOKEN_FIX } from "../resource/lab-tokens.ts";
 import * as claims from "./claims.ts";
 import type { KnownRun } from "./claims.ts";
@@ -65,7 +65,10 @@ import type { FixPart } from "./remedies/fix-code.ts";
 import { slowHeartbeat } from "./rules/slow-heartbeat.ts";
 import * as section from "../service/section-facts.ts";
 import { callMistake } from "./rules/unsupported-calls.ts";
-import * as changes from "./rules/wrong-changes.ts";
+import { grantFromMemory, isOwnDelete, ownDelete, sameValue } from "./rules/checked-deletes.ts";
+import { lateRenewalFix, overwrite } from "./rules/overwrites.ts";
+import { racingDelete, uncheckedDelete } from "./rules/unchecked-deletes.ts";
+import { refusedAcquireExtends, uncheckedExtension } from "./rules/unchecked-extensions.ts";
 import { blockedByOwnAttempts, citesBlockedCall, leftoverAttempt } from "./rules/failed-attempts.ts";
 import { driftBeyondAllowance, expiryByFastClock } from "./rules/clock-drift.ts";
 import type { Situation } from "../../model/faults/situations.ts";
@@ -236,7 +239,7 @@ const ROWS = {
     sharing: ({ holds: [one, other] }) =>
       one.worker !== other.worker &&
       `${one.worker} and ${other.worker} use the same owner value, ${JSON.stringify(one.value)}`,
-    change: changes.sameValue,
+    change: sameValue,
   },
   "shared-owner": {
     mistake: "callers in one process share an owner value",
@@ -313,12 +316,12 @@ const ROWS = {
     },
     explains: ["lease-overlap", "no-verdict"],
     leadsTo: ["retaken-key"],
-    change: changes.overwrite,
+    change: overwrite,
     lapse: ({ how, hold, key, seqs }, { history }) =>
       how === "replaced" && {
         cause: `a SET replaced ${hold.worker}'s key on ${key.node}`,
         seqs,
-        ...changes.lateRenewalFix(history, endingOf(history, key)),
+        ...lateRenewalFix(history, endingOf(history, key)),
       },
   },
   "get-then-del": {
@@ -332,7 +335,7 @@ const ROWS = {
     },
     // If two callers share a connection, one may use up the record of the other's GET. That DEL then looks unchecked.
     explains: ["unchecked-delete"],
-    change: changes.racingDelete,
+    change: racingDelete,
   },
   "unchecked-delete": {
     mistake: "the lock deletes the key without checking whose it is",
@@ -343,8 +346,7 @@ const ROWS = {
       cause:
         "The release never compares the key's value. If a holder is late, it removes the key of the next holder",
     },
-    change: (change, run) =>
-      !facts.mayBeInjected(run.history, change.event) && changes.uncheckedDelete(change, run),
+    change: (change, run) => !facts.mayBeInjected(run.history, change.event) && uncheckedDelete(change, run),
   },
   "unchecked-extension": {
     mistake: "the lock sets the expiry without an atomic check of the owner",
@@ -359,7 +361,7 @@ const ROWS = {
     explains: ["separate-check"],
     // A node with a rival's key confirms such a renewal too.
     leadsTo: ["minority-extension", "unnoticed-expiry"],
-    change: changes.uncheckedExtension,
+    change: uncheckedExtension,
     minority: (minority, run) => callMistake("misdirected", minority, run),
     evidence: prolongedByRefusedAcquire,
   },
@@ -372,7 +374,7 @@ const ROWS = {
       findDangers(run.history, cited.holds).length > 0 ? "bug" : bugIfPromised("cleanup")(cited, run),
     tolerated: twoHolders("slow-link", "new value per attempt"),
     change: (change, { history }) =>
-      changes.isOwnDelete(change) &&
+      isOwnDelete(change) &&
       change.event.atMs < (change.hold?.granted.atMs ?? 0) &&
       `${facts.changeText(history, change)}, and a later attempt was granted with the same value`,
   },
@@ -382,7 +384,7 @@ const ROWS = {
     culprit: lines.lastWrite,
     // If a lock deletes its key at once, the lab cannot measure its lease.
     leadsTo: ["expired-grant", "wrong-expiry"],
-    change: changes.ownDelete,
+    change: ownDelete,
   },
   "retaken-key": {
     mistake: "the renewal takes an expired key again, and hides the loss",
@@ -467,7 +469,7 @@ const ROWS = {
     ],
     minority: (minority, run) =>
       minority.grant.kind === "acquire-granted" && callMistake("unsupported", minority, run),
-    change: (change, run) => callMistake("unsupported", changes.grantFromMemory(run.history, change), run),
+    change: (change, run) => callMistake("unsupported", grantFromMemory(run.history, change), run),
     entry: (entry) =>
       hasTooFewVotes(entry) &&
       `${section.enteredText(entry)} with keys on ${listText(entry.voters)}; the quorum is ${entry.quorum}`,
@@ -923,9 +925,7 @@ function prolongedByRefusedAcquire(evidence: Evidence, run: KnownRun): Observati
     const writesAfterCreation = writesOf(history, key).slice(1);
     return writesAfterCreation.slice(-1);
   });
-  return lastExtensions
-    .map((write) => changes.refusedAcquireExtends(changeOf(history, write), run))
-    .find(Boolean);
+  return lastExtensions.map((write) => refusedAcquireExtends(changeOf(history, write), run)).find(Boolean);
 }
 
 /** Whether the key remained because the job of a `withLock` threw, and not because of a fault. */

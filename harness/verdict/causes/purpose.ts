@@ -4,7 +4,7 @@
  */
 import { type KeyEvent, senderName } from "../../evidence/keys/key-change.ts";
 import type { Call } from "../../evidence/leases/calls.ts";
-import { type CommandRun, roundOf } from "../../evidence/rounds.ts";
+import { type CommandRun, commandOf, roundOf } from "../../evidence/rounds.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
 
@@ -45,8 +45,7 @@ export function writerText(history: History, write: KeyEvent): string {
  * the DEL later.
  */
 export function readBefore(history: History, write: KeyEvent): CommandRun | undefined {
-  const { calls, heardUntilMs = Infinity } =
-    roundOf(history, write)?.commands.find(({ node }) => node === write.node) ?? {};
+  const { calls, heardUntilMs = Infinity } = commandOf(history, write) ?? {};
   const isOfSameCall = ({ calls: own }: CommandRun): boolean =>
     calls === undefined || own === undefined || calls.length === 0 || own.some((id) => calls.includes(id));
   return eventsOf(history, "command-run").findLast(

@@ -9,6 +9,7 @@ import { roundOf, roundsOf, sentAtMs } from "../../evidence/rounds.ts";
 import { isTestOf } from "../../model/faults/fault.ts";
 import { eventsOf, hasEvent } from "../../model/history/events-of.ts";
 import type { History } from "../../model/history/history.ts";
+import { LAST_TRY } from "../../model/plan/promises.ts";
 import type { RunPlan } from "../../model/plan/run-plan.ts";
 import { type Evidence, formatMs } from "../checker.ts";
 import { ownKeysOf } from "./observed-grants.ts";
@@ -63,14 +64,33 @@ export function findMissingUndos(history: History, plan: RunPlan | undefined): r
   });
 }
 
+/** A waiter whose last attempt won a quorum, and which then gave up and left those keys. No fault was in its way. */
+export function findIgnoredWins(history: History): readonly Evidence[] {
+  if (!history.header.workers.includes(LAST_TRY) || hasEvent(history, "fault-applied")) return [];
+  const call = acquiresOf(history).find(({ worker }) => worker === LAST_TRY);
+  if (call?.returned?.code === undefined) return [];
+  const failed = call.returned.moment;
+  const keys = keyLives(history)
+    .filter((key) => isLeft(key) && sendersOf(history, key).includes(LAST_TRY))
+    .filter((key) => key.fromMs <= failed.atMs && failed.atMs < key.toMs)
+    .filter((key) => !mayHaveTriedUndo(history, key, key.toMs));
+  if (keys.length < history.header.quorum) return [];
+  const toMs = Math.min(...keys.map((key) => key.toMs));
+  const sentence = `a waiter's acquire gave up at ${formatMs(failed.atMs)} ms, although its last attempt had set the key. That key stayed until ${formatMs(toMs)} ms`;
+  const seqs = [call.invoked.seq, ...keys.flatMap((key) => key.seqs), failed.seq];
+  return [{ code: "ignored-win", property: "liveness", sentence, fromMs: failed.atMs, toMs, seqs }];
+}
+
 /** Whether the worker later shortened the key's life, or sent anything but its attempt again. */
-function mayHaveTriedUndo(history: History, key: KeyLife): boolean {
+function mayHaveTriedUndo(history: History, key: KeyLife, untilMs = Infinity): boolean {
   const writes = writesOf(history, key);
   const attempt = roundOf(history, writes[0]);
   if (attempt === undefined || roundOf(history, writes.at(-1)) !== attempt) return true;
   return roundsOf(history)
     .filter(({ worker, name }) => worker === attempt.worker && name !== attempt.name)
-    .some(({ commands }) => commands.some(({ node, atMs }) => node === key.node && atMs > key.fromMs));
+    .some(({ commands }) =>
+      commands.some(({ node, atMs }) => node === key.node && atMs > key.fromMs && atMs < untilMs),
+    );
 }
 
 /**

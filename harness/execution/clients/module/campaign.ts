@@ -1,5 +1,6 @@
 /** A user's elector, inside its own process: starts it, watches its flag, and stops it. */
 import { messageOf } from "../../../model/errors.ts";
+import { pollPauseMs } from "../../../model/locks/leader-polls.ts";
 import type { ElectorUnderTest } from "../lock-under-test.ts";
 
 export interface CampaignOrder {
@@ -16,8 +17,6 @@ export type CampaignReport =
   | { readonly kind: "failed"; readonly error: string }
   | { readonly kind: "stopped"; readonly error?: string };
 
-/** A flag can turn false without an event, as `Date.now() < until` does. So it is also polled, this often in each TTL. */
-const POLLS_PER_TTL = 50;
 /** A flag that is a promise counts as false once it has been pending for this many polls. */
 const PENDING_POLLS_MAX = 5;
 
@@ -85,8 +84,7 @@ export class Campaign {
     if (this.#pendingPollCount === undefined) this.#read();
     else if (++this.#pendingPollCount >= PENDING_POLLS_MAX) this.#note(false);
     if (this.#state === "over") return;
-    // The elector may have a much longer TTL than the lab has asked for.
-    const pauseMs = Math.max(this.#ttlMs, performance.now() - this.#beganMs) / POLLS_PER_TTL;
+    const pauseMs = pollPauseMs(this.#ttlMs, performance.now() - this.#beganMs);
     this.#timer = setTimeout(() => this.#poll(), pauseMs);
   }
 

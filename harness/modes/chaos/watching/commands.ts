@@ -14,7 +14,7 @@ import {
   actOf,
   meaningOf,
 } from "../../../evidence/commands/command-table.ts";
-import { hasSameOwner } from "../../../evidence/leases/stable-owners.ts";
+import { hasSameOwner } from "../../../evidence/keys/key-owner.ts";
 import { touches } from "../../../evidence/reachability.ts";
 import { firstIndex } from "../../../model/binary-search.ts";
 import type { NodeName } from "../../../model/history/event.ts";

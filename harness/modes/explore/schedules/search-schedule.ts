@@ -17,6 +17,7 @@ import { MEASURED_NODE_COUNT } from "./accepted-workloads.ts";
 import { withSecondResource } from "../patterns/foreign-patterns.ts";
 import { generateSchedule, type GeneratorOptions, planFrom } from "./generate-schedule.ts";
 import { guardSchedule } from "./guard-schedules.ts";
+import { freedBeforeLastTry } from "./last-try.ts";
 import { fittedToLock } from "./scale-schedule.ts";
 import { withStartOutage } from "./step-drafts.ts";
 import { withSurvivorProbes } from "./survivor-probes.ts";
@@ -75,9 +76,14 @@ function checkSystematic(index: number, options: ScheduleOptions): readonly Chec
     .filter((place) => place % SYSTEMATIC_INDEX_COUNT === index)
     .flatMap((place) => systematicSchedule(place, options) ?? [])
     .map((plan) => checkSchedule(plan, options.failOn, options.accept))
-    .flatMap((checked) =>
-      isRunaway(checked) || excessOf([checked]) > 0 ? checked : [checked, ...runErrorPaths(checked, options)],
-    );
+    .flatMap((checked) => [checked, ...repeatsOf(checked, options)]);
+}
+
+/** Some schedules can be aimed only once a run has shown what the lock sends. */
+function repeatsOf(checked: CheckedSchedule, options: ScheduleOptions): readonly CheckedSchedule[] {
+  if (isRunaway(checked) || excessOf([checked]) > 0) return [];
+  const freed = freedBeforeLastTry(checked);
+  return freed ? [checkSchedule(freed, options.failOn, options.accept)] : runErrorPaths(checked, options);
 }
 
 /** The schedule of an index that shows this cause at its worst, accepted or not. Without `code`, the one with the worse finding. */

@@ -7,6 +7,7 @@ import type { Trigger } from "../../../model/faults/trigger.ts";
 import { loadsLate } from "../../../model/locks/late-loading.ts";
 import { at, planSequence, planWorker, whenAllHold } from "../../../model/plan/builders.ts";
 import { DEFAULT_SETTINGS, majorityOf, nodeNames } from "../../../model/plan/lab-settings.ts";
+import { LAST_TRY } from "../../../model/plan/promises.ts";
 import type { RunPlan } from "../../../model/plan/run-plan.ts";
 import { WORKER_DEFAULTS, type WorkerPlan } from "../../../model/workload/worker-plan.ts";
 import { SECOND_RESOURCE } from "../patterns/foreign-patterns.ts";
@@ -97,6 +98,13 @@ export function downAtStart(nodeCount: number): Draft {
   const workers = [{}, { workMs: 900, client: { startUp: "late" } }] as const;
   const draft = draftOf({ atStart, workers, faults: [] }, nodeCount);
   return { ...draft, faults: draft.faults.map((planned) => ({ ...planned, tests: "start-up" })) };
+}
+
+/** The holder outlasts a waiter whose lock waits for up to ten seconds. last-try.ts repeats this run. */
+export function refusedWaiter(nodeCount: number): Draft {
+  const holder = { ttlMs: 12 * TTL_MS, workMs: 11 * TTL_MS };
+  const waiter = { id: LAST_TRY, startWhen: after("acquire-granted", 10), waitMs: 300 };
+  return draftOf({ workers: [holder, waiter], faults: [] }, nodeCount);
 }
 
 const PAUSED_CALLS = [

@@ -17,6 +17,7 @@ export function leftoverAttempt(
   { code, sentence, seqs, events: [key] }: Facts["evidence"],
   { history }: KnownRun,
 ): Observed | string | false {
+  if (code === "ignored-win") return { cause: sentence, seqs, fix: READ_REPLY_FIRST };
   if (code === "missing-undo")
     return hasEvent(history, "worker-paused") ? { cause: sentence, seqs, fix: READ_REPLY_FIRST } : sentence;
   if (code !== "leftover-key" || key?.kind !== "key-found") return false;
@@ -76,5 +77,5 @@ function isInTime({ atMs }: ExpiryWrite, { returned }: AcquireCall, { header }: 
   return (returned?.moment.atMs ?? Infinity) - atMs <= header.nodeTimeoutMs;
 }
 
-/** Whether the cause is that of `blockedByOwnAttempts`. */
+/** Whether the evidence starts at an acquire that no fault had disturbed. */
 export const citesBlockedCall = ({ events }: Cited): boolean => events[0]?.kind === "acquire-invoked";

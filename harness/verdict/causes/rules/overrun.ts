@@ -8,14 +8,10 @@
  * Each such mistake is a *share*. A share is named if it covers the overrun alone. If none does, the shares are named
  * only if they cover it together.
  */
-import { isScript } from "../../../evidence/commands/command-table.ts";
-import type { KeyLife } from "../../../evidence/keys/key-life.ts";
-import { keysOf } from "../../../evidence/keys/key-lives.ts";
-import { writesOf } from "../../../evidence/keys/key-writes.ts";
 import { EXPIRY_PRECISION_MS } from "../../../evidence/keys/natural-expiry.ts";
 import { callerOf, requestOf } from "../../../evidence/leases/calls.ts";
-import { type Hold, holdsOf } from "../../../evidence/leases/holds.ts";
-import { type CommandRun, roundOf, roundsIn, sentAtMs } from "../../../evidence/rounds.ts";
+import { holdsOf } from "../../../evidence/leases/holds.ts";
+import { commandOf } from "../../../evidence/rounds.ts";
 import { eventsAmong } from "../../../model/history/events-of.ts";
 import type { History } from "../../../model/history/history.ts";
 import { formatMs } from "../../checker.ts";
@@ -25,7 +21,7 @@ import { expiryFix } from "./expiries.ts";
 import { type Loss, mayHaveClockFault, outlivedText } from "../facts.ts";
 import type { Observed } from "./observations.ts";
 import { CALL_NOUNS } from "../purpose.ts";
-import { lastAttempt } from "../replies.ts";
+import { hasOldVote } from "./old-votes.ts";
 
 /**
  * - `short-expiry`: the key got less time than the call had asked for.
@@ -64,6 +60,7 @@ function accountedBy(share: Share, loss: Loss, run: KnownRun): Overrun | undefin
   const neededMs = overrun.deadlineMs - loss.key.toMs - allowanceMs(overrun, run.history);
   if (sharesMs[share] >= neededMs) return overrun;
 
+  // `late-clock-whole-seconds` has two mistakes, and neither is enough alone.
   const mistakesMs = Object.values(sharesMs).filter((ms) => ms > 0);
   const isAnotherEnough = mistakesMs.some((ms) => ms >= neededMs);
   const areEnoughTogether = mistakesMs.reduce((sumMs, ms) => sumMs + ms, 0) >= neededMs;
@@ -97,107 +94,39 @@ function shortfallMs(overrun: Overrun, run: KnownRun): number {
   const shortMs = askedMs - expiresInMs;
   if (shortMs <= allowanceMs(overrun, run.history)) return 0;
 
-  // An absolute expiry, as with PXAT, looks short after a clock fault. It also loses the time that its command travelled.
+  // The expiry of `absolute-expiry` is a time on its own clock. A clock fault shortens it, and so does its command's way.
   const hasNodeClockFault = eventsAmong(run.history, ["clock-jumped", "clock-rate-set"]).some(
     ({ node, atMs }) => node === vote.node && atMs <= vote.atMs,
   );
   if (hasNodeClockFault || mayHaveClockFault(grant.worker, grant.atMs, run)) return 0;
-  const command = roundOf(run.history, vote)?.commands.find(({ node }) => node === vote.node);
-  const travelMs = command === undefined ? 0 : vote.atMs - sentAtMs(command);
+  const travelMs = vote.atMs - (commandOf(run.history, vote)?.sentAtMs ?? vote.atMs);
   return Math.abs(shortMs - travelMs) <= EXPIRY_PRECISION_MS ? 0 : shortMs;
 }
 
-/** The wait for the replies, if the lock subtracted less than half of it from its lease. */
-function ignoredWaitMs(overrun: Overrun, run: KnownRun): number {
-  const { grant, vote, deadlineMs, askedMs, expiresInMs, waitedMs } = overrun;
-  if (mayHaveClockFault(grant.worker, grant.atMs, run)) return 0;
-  // The key of an earlier attempt says nothing about how the last attempt counted its time.
-  if (grant.kind === "acquire-granted" && vote.atMs < (grant.attemptedAtMs ?? 0)) return 0;
-  const driftMs = askedMs * run.history.header.driftFactor;
-  if (waitedMs <= driftMs || claimsMoreThanTtl(run)) return 0;
-
-  const leaseMs = deadlineMs - grant.atMs;
-  const ignoresWaitFrom = (ttlMs: number): boolean => {
-    const subtractedMs = ttlMs - leaseMs;
-    // A lease above the whole TTL is another mistake.
-    if (subtractedMs <= -EXPIRY_PRECISION_MS) return false;
-    const isProven = exceedsDrift(waitedMs - subtractedMs, ttlMs, run.history) || staysWithinTtl(run);
-    return isProven && subtractedMs < driftMs + waitedMs / 2;
-  };
-  // A lock may count with the TTL that it was asked for, or with a longer expiry that it chose itself.
-  return ignoresWaitFrom(askedMs) || ignoresWaitFrom(Math.max(askedMs, expiresInMs)) ? waitedMs : 0;
-}
-
-const holdsWithGoodClock = (run: KnownRun): readonly Hold[] =>
-  holdsOf(run.history).filter(({ worker, granted }) => !mayHaveClockFault(worker, granted.atMs, run));
-
-/** Whether any lease ended within one TTL of its request. A lock that adds the drift allowance has no such lease. */
-function staysWithinTtl(run: KnownRun): boolean {
-  return holdsWithGoodClock(run).some(({ grant }) => {
-    const { atMs, ttlMs } = requestOf(run.history, grant);
-    return (grant.deadlineMs ?? Infinity) <= (grant.attemptedAtMs ?? atMs) + ttlMs;
-  });
-}
-
-/** Whether any acquire claimed more time than its keys had got. No ignored wait explains that, but a wrong sum does. */
-function claimsMoreThanTtl(run: KnownRun): boolean {
+/** The wait for the replies, if the lock subtracted less than half of it from its lease, as with `late-clock`. */
+function ignoredWaitMs(
+  { grant, deadlineMs, askedMs, expiresInMs, waitedMs }: Overrun,
+  run: KnownRun,
+): number {
   const { history } = run;
-  return holdsWithGoodClock(run).some((hold) => {
-    const writes = keysOf(history, hold).flatMap((key) => writesOf(history, key));
-    const expiriesMs = writes.map(({ expiresInMs }) => expiresInMs ?? Infinity);
-    const longestMs = Math.max(requestOf(history, hold.grant).ttlMs, ...expiriesMs);
-    return (hold.grant.remainingMs ?? 0) > longestMs + EXPIRY_PRECISION_MS;
+  const driftMs = askedMs * history.header.driftFactor;
+  if (waitedMs <= driftMs || mayHaveClockFault(grant.worker, grant.atMs, run)) return 0;
+  // A lock may count with the TTL that it was asked for, or with a longer expiry that it chose itself.
+  const leaseMs = deadlineMs - grant.atMs;
+  const ttlMs = [askedMs, expiresInMs].find((ms) => leaseMs < ms + EXPIRY_PRECISION_MS);
+  if (ttlMs === undefined) return 0;
+  const subtractedMs = ttlMs - leaseMs;
+  const isProven = exceedsDrift(waitedMs - subtractedMs, ttlMs, history) || staysWithinTtl(run);
+  return isProven && subtractedMs < driftMs + waitedMs / 2 ? waitedMs : 0;
+}
+
+/** Whether any lease ended within one TTL of its request. `deadline-from-reply` has one, and a lock that adds the allowance has none. */
+function staysWithinTtl(run: KnownRun): boolean {
+  return holdsOf(run.history).some(({ worker, grant }) => {
+    const { atMs, ttlMs } = requestOf(run.history, grant);
+    const isWithin = (grant.deadlineMs ?? Infinity) <= (grant.attemptedAtMs ?? atMs) + ttlMs;
+    return isWithin && !mayHaveClockFault(worker, grant.atMs, run);
   });
-}
-
-/**
- * Whether the grant needed the key of an earlier attempt. For example, the first attempt sets this key on A. The second
- * asks A again and writes only on B, and the lock counts both. The key on A then expires before the lease ends.
- */
-function hasOldVote(history: History, { hold, grant, vote }: Loss): boolean {
-  if (grant?.kind !== "acquire-granted" || vote === undefined) return false;
-  const attemptMs = observedAttemptMs(history, vote) ?? reportedAttemptMs(history, hold);
-  const isNew = (key: KeyLife): boolean =>
-    writesOf(history, key).some(({ atMs }) => attemptMs <= atMs && atMs <= grant.atMs);
-  return vote.atMs < attemptMs && keysOf(history, hold).filter(isNew).length < history.header.quorum;
-}
-
-/** When the call's last attempt began, judged by the command that had set this key. */
-function observedAttemptMs(history: History, vote: Overrun["vote"]): number | undefined {
-  const first = roundOf(history, vote);
-  if (first?.call === undefined) return undefined;
-  const last = lastAttempt(history, first.call).find(({ name }) => name === first.name);
-  if (last === undefined) return undefined;
-  // A second script that writes nothing may have another job, such as fetching a token.
-  if (isScript(last.commands[0].command) && last.writes.length === 0) return undefined;
-  const rounds = roundsIn(history, first.call).filter(({ name }) => name === first.name);
-  const commands = rounds.flatMap((round) => round.commands).filter(({ error }) => error !== "NOSCRIPT");
-  const passMs = lastPassMs(commands);
-  // After a reconnect, a client may send a command again by itself. That reaches few nodes, and writes nothing.
-  const askedCount = commands.filter((command) => sentAtMs(command) >= passMs).length;
-  const hasWritten = rounds.some(({ writes }) => writes.some(({ atMs }) => atMs >= passMs));
-  return hasWritten || askedCount >= history.header.quorum ? passMs : undefined;
-}
-
-/**
- * When the last pass over the nodes began. A lock may ask them one after the other, and wait long for each. So only a
- * node that is asked twice shows a new attempt.
- */
-function lastPassMs(commands: readonly CommandRun[]): number {
-  const repeated = [...Map.groupBy(commands, ({ node }) => node).values()].flatMap((all) => all.at(-2) ?? []);
-  const earlierPassMs = Math.max(...repeated.map(sentAtMs));
-  return Math.min(...commands.map(sentAtMs).filter((sentMs) => sentMs > earlierPassMs));
-}
-
-/** If the lock reports its votes, the attempt that won began at most one round trip before it set its last key. */
-function reportedAttemptMs(history: History, hold: Hold): number {
-  const votes = hold.votes?.filter((vote) => vote.kind === "granted") ?? [];
-  const keys = keysOf(history, hold).filter(({ fromMs }) => fromMs <= hold.granted.atMs);
-  const setMsOn = (node: string): number => keys.findLast((key) => key.node === node)?.fromMs ?? 0;
-  const startsMs = votes.map(
-    ({ node, roundTripMs }) => setMsOn(node) - roundTripMs - history.header.nodeStampUncertaintyMs,
-  );
-  return Math.max(hold.grant.attemptedAtMs ?? 0, ...startsMs);
 }
 
 export const callText = ({ kind, hold }: LeaseGranted): string =>

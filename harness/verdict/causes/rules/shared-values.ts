@@ -14,7 +14,7 @@ import { type CauseCode, CAUSES } from "../cause-table.ts";
 import { type Cause, causeOf } from "../cause.ts";
 import { type KnownRun, losesCounter } from "../claims.ts";
 import { lossOf, type Sharing } from "../facts.ts";
-import { blindAcquire } from "./wrong-changes.ts";
+import { blindAcquire } from "./overwrites.ts";
 import { rulesOf } from "../../workloads/rules.ts";
 
 const sharersOf = (history: History, { value, resource }: Hold): readonly Hold[] =>
