@@ -125,8 +125,12 @@ export function abandonmentOf(history: History, expiry: Expiry): Abandonment | u
 export const faultsUntil = (history: History, untilMs: number): readonly Applied[] =>
   faultSpans(history).flatMap(({ applied, fromMs }) => (fromMs <= untilMs ? applied : []));
 
-export const hadFault = (history: History, worker: WorkerId, untilMs: number): boolean =>
-  faultsOn(history, worker).some(({ fromMs }) => fromMs <= untilMs);
+/** Whether a fault may have hindered a worker in this span. An earlier pause leaves nothing behind, as a cut link may. */
+export const hadFault = (history: History, worker: WorkerId, span: SpanMs): boolean =>
+  faultsOn(history, worker).some(
+    ({ applied, fromMs, toMs }) =>
+      fromMs <= span.toMs && (applied.faultKind !== "pause-worker" || toMs >= span.fromMs),
+  );
 
 /** Whether none of these faults explains a missed renewal on this node. A fault without nodes hits a process. */
 export const isSpared = (node: NodeName, faults: readonly Applied[]): boolean =>

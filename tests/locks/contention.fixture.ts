@@ -127,3 +127,38 @@ export const COUNTS_FROM_LATER = `${PRELUDE}
     }
     return { acquire, release, validUntilMs: ({ until }) => until };
   }`;
+
+/** It keeps one renewal for each name, and forgets it only at a release that finds the key (redisson/redisson#3714). */
+export const remembersLostRenewal = (isFaulty: boolean): string => `${PRELUDE}
+  const redis = connect(process.env.REDIS_URL);
+  const watched = new Set();
+  async function watch(held, ttlMs) {
+    watched.add(held.key);
+    const renew = () => redis.eval(IF_OWNED + "return redis.call('PEXPIRE', KEYS[1], ARGV[2])", 1, held.key, held.value, ttlMs);
+    do await delay(ttlMs / 4); while (!held.isOver && (await renew().catch(() => 1)));
+  }
+  export const create = () => ({
+    async acquire(key, ttlMs) {
+      const held = { key, value: crypto.randomUUID() };
+      if (!(await redis.set(key, held.value, "PX", ttlMs, "NX"))) return null;
+      if (!watched.has(key)) void watch(held, ttlMs);
+      return held;
+    },
+    async release(held) {
+      held.isOver = true;
+      if ((await remove(redis, held)) || ${!isFaulty}) watched.delete(held.key);
+    },
+  });`;
+
+/** Its key never expires. A rival removes it once the deadline in its value has passed (phpnode/YiiRedis#18). */
+export const DEADLINE_IN_VALUE = `${PRELUDE}
+  const redis = connect(process.env.REDIS_URL);
+  export const create = () => ({
+    async acquire(key, ttlMs) {
+      const held = { key, value: Date.now() + ttlMs + ":" + crypto.randomUUID() };
+      const value = await redis.get(key);
+      if (parseInt(value) < Date.now()) await remove(redis, { key, value });
+      return (await redis.setnx(key, held.value)) ? held : null;
+    },
+    release: (held) => remove(redis, held),
+  });`;

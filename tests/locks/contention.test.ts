@@ -8,7 +8,7 @@ import { eventsOf } from "../../harness/model/history/events-of.ts";
 import type { RunPlan } from "../../harness/model/plan/run-plan.ts";
 import * as locks from "./contention.fixture.ts";
 import { useProject } from "./modules.fixture.ts";
-import { checkWithLines, lineOf, planOf } from "./search.fixture.ts";
+import { checkWithLines, lineOf, measure, planOf } from "./search.fixture.ts";
 
 const write = useProject();
 let count = 0;
@@ -26,6 +26,11 @@ describe.each<[string, (isFaulty: boolean) => string, (strategy: string) => RunP
     "stopped-renewal",
     locks.watchdogByName,
     (strategy) => planOf(strategy, { schedule: "late-release-reply", leaseMs: 3000 }),
+  ],
+  [
+    "stopped-renewal",
+    locks.remembersLostRenewal,
+    (strategy) => planOf(strategy, { schedule: "hold-after-loss" }),
   ],
   ["wrong-expiry", locks.expiryOfScript, (strategy) => planOf(strategy, { schedule: "two-callers" })],
 ])("%s", (code, sourceOf, planFor) => {
@@ -108,4 +113,10 @@ test("a command that the client sends again after a reconnect is no second attem
   const { causes } = checkSchedule({ ...plan, nodes: ["A", "B", "C"], settings });
 
   expect(causes.map(({ code }) => code)).toEqual(["lease-outlives-keys"]);
+});
+
+test("a key without expiry that a rival takes over has its deadline in its value", () => {
+  const { options } = measure({ strategy: moduleOf(locks.DEADLINE_IN_VALUE), nodeCount: 1, seed: "1" });
+
+  expect(options.keyOutlivesLease).toBe(true);
 });

@@ -52,8 +52,14 @@ export function* measuringLeaseLength(lock: LockToMeasure, survey: CompletedRun)
     lengthsMs: [shortMs, longMs],
     isFixed,
     ownMs: isLease && hasOwnLength ? Math.min(shortMs, longMs) : undefined,
-    keyOutlivesLease: isLease && keyMs > 2 * shortMs + LEASE_MARGIN_MS,
+    keyOutlivesLease: isLease && (hasEndlessKeys(survey) ? Infinity : keyMs) > 2 * shortMs + LEASE_MARGIN_MS,
   };
+}
+
+/** Whether the lock stores keys, and gives none an expiry. If a rival still gets in, the value holds the deadline. */
+function hasEndlessKeys(survey: CompletedRun): boolean {
+  const writes = eventsAmong(survey, ["key-set", "key-raised"]);
+  return writes.length > 0 && writes.every(({ expiresInMs }) => expiresInMs === null);
 }
 
 export function isSameLength(

@@ -107,6 +107,19 @@ export function refusedWaiter(nodeCount: number): Draft {
   return draftOf({ workers: [holder, waiter], faults: [] }, nodeCount);
 }
 
+/**
+ * W1 loses its first lease in a pause, and then takes the lock again. A lock that still remembers the first renewal may
+ * start no second one. W2 comes last, and shows that the lock renews.
+ */
+export function holdAfterLoss(nodeCount: number): Draft {
+  const long = { workMs: 3 * TTL_MS };
+  const workers = [
+    { ...long, acquireCount: 2, grantsMax: 0 },
+    { ...long, startWhen: at(7 * TTL_MS), waitMs: 4 * TTL_MS },
+  ];
+  return draftOf({ workers, faults: [PAUSE_PAST_TTL] }, nodeCount);
+}
+
 const PAUSED_CALLS = [
   { name: "paused-acquire", call: "acquire-invoked", vote: "key-set", holder: {} },
   { name: "paused-extension", call: "extend-invoked", vote: "key-raised", holder: { extendMs: TTL_MS } },
