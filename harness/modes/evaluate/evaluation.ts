@@ -201,6 +201,8 @@ const MEASUREMENT_SCHEMA = z.object({
   doubleHolders: count.optional(),
   /** Grants whose token was not above those of all grants that preceded the call. */
   tokenRegressions: count.optional(),
+  /** Our coordinator drew its tokens from its own nodes. Without this, it had a counter that no fault touched. */
+  hasQuorumTokens: z.literal(true).optional(),
   /** Fenced with the token that came with the grant. */
   fenced: SHOP_TOTALS_SCHEMA.optional(),
   /** Fenced with tokens that the protected database issues. */

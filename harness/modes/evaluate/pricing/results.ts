@@ -69,8 +69,7 @@ function resultOf(candidate: WithCells, { parameters, trials, ownSearch }: Store
   return {
     ...candidate,
     ...onlyIf(...measuredConditions(candidate)),
-    // The first method fenced every lock with tokens from its own servers.
-    hasTokens: parameters.method === 1 ? candidate.design !== "database" : candidate.hasTokens,
+    hasTokens: hadOwnTokens(candidate, own, parameters.method),
     workloads: (["stock", "jobs"] as const).filter((name) =>
       own.some(({ measurement }) => measurement?.unfenced[name] !== undefined),
     ),
@@ -80,6 +79,16 @@ function resultOf(candidate: WithCells, { parameters, trials, ownSearch }: Store
     perYear: estimate(candidate, parameters),
     search: candidate.name === OWN_LOCK ? ownSearch : undefined,
   };
+}
+
+/** Whether the tokens in these trials came from its own servers. The first method fenced every lock in that way. */
+function hadOwnTokens(
+  { design, strategy, hasTokens }: Candidate,
+  trials: readonly Trial[],
+  method: number,
+): boolean {
+  if (method === 1) return design !== "database";
+  return strategy === "coordinator" ? measurementsOf(trials).every((one) => one.hasQuorumTokens) : hasTokens;
 }
 
 /** The trials move one server's clock. A lock that held in them needs no steady clocks, but they show no more than that. */

@@ -38,6 +38,7 @@ export function measure(spec: TrialSpec, plan: RunPlan, history: History): Outco
   const measurement: Measurement = {
     ...totals,
     ...(isLock ? { doubleHolders: doubleHolders(history), tokenRegressions: tokenRegressions(history) } : {}),
+    ...(spec.candidate.settings.tokenSource === "quorum" && { hasQuorumTokens: true }),
     ...(isSampled(spec) ? { availability: availability(spec, history) } : {}),
   };
   // Damage answers "can it break" even if the timing was not as planned.
