@@ -61,7 +61,6 @@ function outputTo(stream: NodeJS.WriteStream & { fd: 1 | 2 }, onLost: (reason: s
     write: (text) => {
       if (!isGone) stream.write(text);
     },
-    // A pipe has no `isTTY`, and picocolors would take `undefined` as permission to colour the output in CI.
     isTerminal: isatty(stream.fd),
     columns: columnsOf(stream),
   };

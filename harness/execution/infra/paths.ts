@@ -1,27 +1,21 @@
 /** Paths of the package's files, the cache and the run folders. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { access, constants, mkdir } from "node:fs/promises";
-import { createRequire } from "node:module";
+import { createRequire, findPackageJSON } from "node:module";
 import { homedir } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { InfrastructureError } from "../../model/errors.ts";
 
 // Finds files of this package from wherever the code runs: from its TypeScript sources under a test runner, or
 // compiled from `dist`. Child processes are always compiled JavaScript (a wrapper that compiles on the fly
 // would be a process of its own, and signals would hit it instead).
 
-const PACKAGE_NAME = "redlock-lab";
-const LEVELS_MAX = 10;
-
 /** The folder that holds the package's package.json. */
-export function packageRoot(from: string = dirname(fileURLToPath(import.meta.url))): string {
-  let folder = from;
-  for (let level = 0; level < LEVELS_MAX; level++) {
-    if (isPackageRoot(folder)) return folder;
-    folder = dirname(folder);
-  }
-  throw new InfrastructureError(`No package.json of ${PACKAGE_NAME} is above ${from}; install it again.`);
+export function packageRoot(): string {
+  const manifest = findPackageJSON(import.meta.url);
+  if (manifest === undefined)
+    throw new InfrastructureError("redlock-lab has no package.json; install it again.");
+  return dirname(manifest);
 }
 
 /** The package knows itself by its name, compiled or not. */
@@ -53,15 +47,6 @@ export function bundledFile(path: string): string {
 function requireFile(path: string, remedy: string): string {
   if (existsSync(path)) return path;
   throw new InfrastructureError(`${path} is missing: ${remedy}.`);
-}
-
-function isPackageRoot(folder: string): boolean {
-  const path = join(folder, "package.json");
-  if (!existsSync(path)) return false;
-  const manifest: unknown = JSON.parse(readFileSync(path, "utf8"));
-  return (
-    typeof manifest === "object" && manifest !== null && "name" in manifest && manifest.name === PACKAGE_NAME
-  );
 }
 
 export interface CachePlace {

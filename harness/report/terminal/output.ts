@@ -1,5 +1,5 @@
 /** Where a command prints, and how wide and colourful that may be. */
-import pico from "picocolors";
+import { styleText } from "node:util";
 import { type Layout, type Palette, WIDTH_DEFAULT, WIDTH_MIN } from "../text.ts";
 
 export interface Output {
@@ -36,14 +36,18 @@ export function layoutFor({ out, env }: Terminal): Layout {
 }
 
 export function paletteFor({ isTerminal }: Output, env: Terminal["env"]): Palette {
-  const colours = pico.createColors(wantsColour(isTerminal, env));
+  const isColoured = wantsColour(isTerminal, env);
+  const style =
+    (format: Parameters<typeof styleText>[0]) =>
+    (text: string): string =>
+      isColoured ? styleText(format, text, { validateStream: false }) : text;
   return {
-    good: colours.green,
-    bad: (text) => colours.bold(colours.red(text)),
-    notable: colours.yellow,
-    faint: colours.dim,
-    strong: colours.bold,
-    workers: [colours.cyan, colours.magenta, colours.blue, colours.yellow],
+    good: style("green"),
+    bad: style(["bold", "red"]),
+    notable: style("yellow"),
+    faint: style("dim"),
+    strong: style("bold"),
+    workers: [style("cyan"), style("magenta"), style("blue"), style("yellow")],
   };
 }
 
