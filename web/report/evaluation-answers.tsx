@@ -7,11 +7,12 @@ import { assumptionsOf } from "../../harness/modes/evaluate/answer/assumptions.t
 import {
   type Decision,
   decisionOf,
+  OPERATION_HEADING,
   QUESTION,
   RISKS_HEADING,
   UPKEEP,
 } from "../../harness/modes/evaluate/answer/decision.ts";
-import { type Row, totalText } from "../../harness/modes/evaluate/answer/figures.ts";
+import { lockTable, type Row, totalText } from "../../harness/modes/evaluate/answer/figures.ts";
 import type { EvaluationPage } from "../../harness/modes/evaluate/output/page.ts";
 import { designTables } from "../../harness/modes/evaluate/output/tables.ts";
 import { countText } from "../../harness/model/number-text.ts";
@@ -116,6 +117,11 @@ function Grounds(props: { readonly page: EvaluationPage; readonly decision: Deci
           <p class="doubt">{[...caveats, UPKEEP].join(" ")}</p>
         </div>
       </div>
+      {comparison.columns.length > 0 && (
+        <div class="card set-ups scrolls" id="operation">
+          <Operation {...decision} />
+        </div>
+      )}
       {highlighted !== undefined && highlighted.design !== "database" && (
         <CostChart comparison={comparison} />
       )}
@@ -202,32 +208,49 @@ function withCostMarked(text: string, { highlighted, comparison: { parameters } 
   );
 }
 
-function SetUps({
-  comparison: { columns },
-  highlighted,
+function SetUps({ comparison, highlighted, headings, figures }: Decision): VNode {
+  const { head, rows } = lockTable(headings, figures, comparison.parameters);
+  return (
+    <table class="sums">
+      <thead>
+        <tr>
+          {head.map((text) => (
+            <th scope="col">{text}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map((row, at) => (
+          <FigureRow row={row} isChoice={comparison.columns[at] === highlighted} />
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+function Operation({
+  comparison: { columns, parameters },
   headings,
   figures,
   operations,
   risks,
 }: Decision): VNode {
+  const { rest } = lockTable(headings, figures, parameters);
   return (
     <table>
-      <colgroup>
-        <col />
-        {columns.map((own) => (
-          <col class={own.name === highlighted?.name ? "choice" : ""} />
-        ))}
-      </colgroup>
       <thead>
         <tr>
-          <td />
+          <th scope="col">{OPERATION_HEADING}</th>
           {headings.map((text) => (
             <th scope="col">{text}</th>
           ))}
         </tr>
       </thead>
-      <tbody class="sums">{figures.map(figureRow)}</tbody>
-      <tbody>{operations.map(figureRow)}</tbody>
+      <tbody>
+        {[...rest, ...operations].map((row) => (
+          <FigureRow row={row} />
+        ))}
+      </tbody>
       <tbody class="risks" hidden={risks.length === 0}>
         <tr>
           <th scope="rowgroup" colSpan={columns.length + 1}>
@@ -247,9 +270,10 @@ function SetUps({
   );
 }
 
-function figureRow([label, ...cells]: Row): VNode {
+function FigureRow(props: { readonly row: Row; readonly isChoice?: boolean }): VNode {
+  const [label, ...cells] = props.row;
   return (
-    <tr>
+    <tr class={props.isChoice === true ? "choice" : ""}>
       <th scope="row">{label}</th>
       {cells.map((text) => (
         <td>{text}</td>

@@ -147,7 +147,7 @@ export function whyUnclear(name: string): string | undefined {
   if (!isNearMiss && !MEASURED_WORD.test(key)) return undefined;
   const usual = PRODUCTS.filter(({ readAs }) => readAs !== undefined).map(({ names }) => names[0]);
   const choices = [...usual, "ElastiCache", "Memorystore", "etcd", "ZooKeeper"].map((own) => `"${own}"`);
-  return `the lab does not know which set-up ${JSON.stringify(name)} is. Write one of ${choices.join(", ")}, or a candidate such as "redlock-5"`;
+  return `the lab does not know which set-up ${JSON.stringify(name)} is. Write one of ${choices.join(", ")}, or a candidate such as "redlock-5". Name servers, and not a client library`;
 }
 
 /** Servers and client are two facts. A team that names only its Redlock servers has an ordinary client. */
@@ -195,9 +195,8 @@ export function readingText(team: Team): readonly string[] {
     const title = CANDIDATES.find((candidate) => candidate.name === runs)?.title;
     const reading = `"${name}" as ${productNamed(name)?.readAs ?? title ?? runs}`;
     if (!alreadyRuns.includes(runs)) return [];
-    return runs === productNamed(name)?.runs
-      ? reading
-      : `${reading} (if you use our coordinator, set usesCoordinator)`;
+    const mayUseOurs = runs !== productNamed(name)?.runs && team.cannotUseNode !== true;
+    return mayUseOurs ? `${reading} (if you use our coordinator, set usesCoordinator)` : reading;
   });
   return readings.length === 0 ? [] : [`The lab read ${readings.join("; ")}.`];
 }

@@ -25,6 +25,7 @@ const SETTING_CHANGES: Readonly<Record<string, string>> = {
 
 /** Such as `use etcd`, or `turn on fsync`. */
 export function adviceText(lock: Column, parameters: Parameters): string {
+  if (leavesRedlock(lock, parameters)) return `use ${lock.title}`;
   if (lock.isRunning) return `${verbFor(lock)} ${lock.title}`;
   if (!keepsServers(lock, parameters)) return `use ${lock.title}`;
   return (
@@ -33,17 +34,19 @@ export function adviceText(lock: Column, parameters: Parameters): string {
   );
 }
 
+const leavesRedlock = ({ name }: Column, { alreadyRuns = [] }: Parameters): boolean =>
+  !isRedlock(name) && alreadyRuns.some(isRedlock);
+
 /** What a team must know before it moves to this lock. */
 export function drawbacksOf({ isRunning, conditions, strategy }: Column): readonly string[] {
   if (isRunning) return [];
-  if (conditions.includes(FSYNC)) return ["With fsync, every write on that server is slower."];
+  if (conditions.includes(FSYNC)) return ["With fsync, every write to Redis is slower."];
   return strategy === "coordinator" ? ["That needs our client, which is for Node.js."] : [];
 }
 
 /** For the headline, which names the servers and leaves their setting to the steps: `keep managed Redis`. */
 export function shortAdviceText(lock: Column, parameters: Parameters): string {
-  if (!isRedlock(lock.name) && parameters.alreadyRuns?.some(isRedlock) === true)
-    return `leave Redlock for ${lock.title}`;
+  if (leavesRedlock(lock, parameters)) return `leave Redlock for ${lock.title}`;
   const isSetting =
     keepsServers(lock, parameters) && (lock.name in SETTING_CHANGES || lock.name === "replicated");
   if (!isSetting) return `${verbFor(lock)} ${lock.title}`;

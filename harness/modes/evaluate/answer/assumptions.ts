@@ -4,7 +4,7 @@ import type { Parameters } from "../evaluation.ts";
 import { FAULT_NAMES, type FaultName } from "../fault-list.ts";
 import { runningOf } from "../pricing/team-faults.ts";
 import { failsOverAfterLease, needsRenewal, teamLease, untriedLeaseText } from "../pricing/team-lease.ts";
-import { teamTitle } from "../products.ts";
+import { isOnlyDatabase, teamTitle } from "../products.ts";
 import { LAG_TEXT } from "./figures.ts";
 import { needOf } from "./plan.ts";
 import { duration, faultsText, figure, frequencyText, money, namesText } from "./phrases.ts";
@@ -62,7 +62,9 @@ export function inputsOf(parameters: Parameters): readonly string[] {
   const isPaid = ({ name }: Candidate): boolean => isRedlock(name) && !serversHaveOtherJob;
   const free = running
     .filter((lock) => !isPaid(lock))
-    .map((lock) => ({ title: teamTitle(lock, parameters) }));
+    .map((lock) => ({
+      title: isOnlyDatabase(lock, parameters) ? "PostgreSQL" : teamTitle(lock, parameters),
+    }));
   return [
     ...(parameters.purpose === "efficiency" ? ["A duplicate only wastes work."] : []),
     ...(needOf(parameters) === "correctness" ? ["A second holder does damage."] : []),
@@ -72,8 +74,19 @@ export function inputsOf(parameters: Parameters): readonly string[] {
       ? []
       : [`You already run ${namesText(free)}, so those servers cost nothing extra.`]),
     ...(running.some(isPaid) ? [PAID_SERVERS] : []),
+    ...running
+      .filter(({ name }) => isRedlock(name))
+      .slice(0, 1)
+      .flatMap(protectionOf),
     ...(cannotUseNode ? ["You cannot use our Node.js client."] : []),
   ];
+}
+
+function protectionOf({ settings }: Candidate): readonly string[] {
+  if (settings.restartGuard === true) return ["Your Redlock runs our coordinator."];
+  return settings.persistence === undefined
+    ? ['"Unprotected" means without fsync or a wait after restarts.']
+    : [];
 }
 
 function numbersOf(parameters: Parameters): readonly string[] {

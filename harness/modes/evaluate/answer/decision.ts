@@ -58,6 +58,7 @@ const NO_SEPARATE_LOCK: Verdict = { text: "No: one database needs no separate lo
 export const QUESTION = "Is Redlock worth five servers?";
 /** The label of each row below completes it, as in "Two holders after lost data". */
 export const RISKS_HEADING = "Two holders after";
+export const OPERATION_HEADING = "Operation and risks";
 export const UPKEEP = "A server's price should include the work of upgrading and watching it.";
 
 const PRICED = { costPerMinuteDown: "a minute down", costPerIncident: "a second holder" } as const;

@@ -35,7 +35,7 @@ const COST_LABELS: Readonly<Record<Price, string>> = {
 export const LAG_TEXT = `A replica is assumed to lag by ${REPLICA_LAG_MS / 1000} s.`;
 
 /** The first rows count the servers and the downtime. The others are money. */
-export const AMOUNT_ROWS = 2;
+const AMOUNT_ROWS = 2;
 
 /** A row is left out if the profile lacks its numbers. */
 export function costRows({ columns, parameters }: Comparison): readonly Row[] {
@@ -57,6 +57,21 @@ export function costRows({ columns, parameters }: Comparison): readonly Row[] {
       ? []
       : [row("Ruled out", (own) => (qualifies(own) ? "no" : "yes"))]),
   ];
+}
+
+/** The one table of an answer, which has a row for each lock. With prices it has only money, and `rest` has the amounts. */
+export function lockTable(
+  headings: readonly string[],
+  figures: readonly Row[],
+  parameters: Parameters,
+): { readonly head: Row; readonly rows: readonly Row[]; readonly rest: readonly Row[] } {
+  const restCount = isPriced(parameters) ? AMOUNT_ROWS : 0;
+  const costs = figures.slice(restCount);
+  return {
+    head: ["Lock", ...costs.map(([label]) => (restCount > 0 ? label.replace(/ cost$/, "") : label))],
+    rows: headings.map((lock, at) => [lock, ...costs.map((row) => row[at + 1] ?? "")]),
+    rest: figures.slice(0, restCount),
+  };
 }
 
 export function costText(column: Column, price: Price, parameters: Parameters): string {

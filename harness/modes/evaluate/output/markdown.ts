@@ -3,7 +3,8 @@ import { CHECKLIST, needText } from "../answer/needs.ts";
 import { countText } from "../../../model/number-text.ts";
 import { markdownTable } from "../../../report/table.ts";
 import { markdownCode, markdownText, paragraphs, plainText } from "../../../report/text.ts";
-import { type Decision, decisionOf, RISKS_HEADING, UPKEEP } from "../answer/decision.ts";
+import { type Decision, decisionOf, OPERATION_HEADING, RISKS_HEADING, UPKEEP } from "../answer/decision.ts";
+import { lockTable } from "../answer/figures.ts";
 import type { Evaluation } from "../evaluation.ts";
 import { faultLabel } from "../fault-list.ts";
 import { capital, safetyText } from "../answer/phrases.ts";
@@ -26,6 +27,7 @@ export function evaluationMarkdown(evaluation: Evaluation): string {
     ...checklistMarkdown(decision),
     [[...decision.caveats, UPKEEP].map(prose).join(" ")],
     unfinished(evaluation).map(markdownText),
+    ...risksSection(decision),
     ...matrixSection(evaluation, candidates),
     ...designTables(candidates, decision.comparison).flatMap(({ title, note, head, rows }) => [
       [`## ${title}`],
@@ -53,22 +55,20 @@ export function checklistMarkdown({ plan: { needs } }: Decision): readonly Lines
 
 const prose = (text: string): string => plainText(text).replaceAll("<", "&lt;");
 
-export function tableMarkdown({
-  headings,
-  figures,
-  operations,
-  risks,
-  comparison,
-  highlighted,
-}: Decision): Lines {
+function tableMarkdown({ headings, figures, comparison, highlighted }: Decision): Lines {
   const marked = headings.map((text, at) => (comparison.columns[at] === highlighted ? `**${text}**` : text));
+  const { head, rows } = lockTable(marked, figures, comparison.parameters);
+  return rows.length === 0 ? [] : markdownTable(head, rows);
+}
+
+function risksSection({ headings, figures, operations, risks, comparison }: Decision): readonly Lines[] {
+  const { rest } = lockTable(headings, figures, comparison.parameters);
   const riskRows = risks.map(({ label, cells }) => [
     `${RISKS_HEADING} ${label}`,
     ...cells.map(({ text }) => text),
   ]);
-  return headings.length === 0
-    ? []
-    : markdownTable(["", ...marked], [...figures, ...operations, ...riskRows]);
+  const table = markdownTable(["", ...headings], [...rest, ...operations, ...riskRows]);
+  return headings.length === 0 ? [] : [[`## ${OPERATION_HEADING}`], table];
 }
 
 function matrixSection({ parameters }: Evaluation, candidates: readonly CandidateResult[]): readonly Lines[] {

@@ -8,7 +8,7 @@ import { paragraphs, plainText, truncate, WIDTH_DEFAULT, wrapLines } from "../..
 import { conclusionsOf } from "../answer/answers.ts";
 import { assumptionsOf } from "../answer/assumptions.ts";
 import { type Decision, decisionOf, RISKS_HEADING, UPKEEP } from "../answer/decision.ts";
-import { AMOUNT_ROWS, type Row } from "../answer/figures.ts";
+import { lockTable, type Row } from "../answer/figures.ts";
 import { faultsText, namesText } from "../answer/phrases.ts";
 import { hasFollowers } from "../candidates.ts";
 import type { Evaluation, Trial } from "../evaluation.ts";
@@ -82,18 +82,18 @@ export function evaluationText(evaluation: Evaluation, detail: Detail = "normal"
   ]);
 }
 
-/** A terminal is narrow, so each lock is a row. With prices, the totals hold the risks, and the plan names its own. */
+/** With prices, the totals hold the risks, and the plan names its own. */
 function decisionTables(
   { headings, figures, operations, risks, comparison, highlighted }: Decision,
   detail: Detail,
 ): Blocks {
   if (headings.length === 0) return [];
   const hasPrices = isPriced(comparison.parameters);
-  const costs = hasPrices ? figures.slice(AMOUNT_ROWS) : figures;
-  const head = ["Lock", ...costs.map(([label]) => (hasPrices ? label.replace(/ cost$/, "") : label))];
-  const marked = (lock: string, at: number): string =>
-    comparison.columns[at] === highlighted ? `> ${lock}` : lock;
-  const rows = headings.map((lock, at) => [marked(lock, at), ...costs.map((row) => row[at + 1] ?? "")]);
+  const { head, rows } = lockTable(headings, figures, comparison.parameters);
+  const marked = rows.map(([lock, ...cells], at) => [
+    comparison.columns[at] === highlighted ? `> ${lock}` : lock,
+    ...cells,
+  ]);
   const listed = (title: string, facts: readonly Row[]): Lines => {
     const lists = headings.map((lock, at) => [
       lock,
@@ -103,7 +103,7 @@ function decisionTables(
   };
   const riskRows = risks.map(({ label, cells }): Row => [label, ...cells.map(({ text }) => text)]);
   return [
-    ...costTables([head, ...rows]),
+    ...costTables([head, ...marked]),
     detail === "verbose" || !hasPrices ? listed(RISKS_HEADING, riskRows) : [],
     detail === "verbose" ? listed("In operation", operations) : [],
   ];

@@ -38,6 +38,8 @@ const anyTeam = fc
   .map(([forCase, numbers, name]) => teamWith([name], asked(forCase, numbers)));
 
 test.each([
+  [["redlock-3", "Redis"], "redlock-3-unguarded", 0],
+  [["redlock-3", "Redis"], "single", 1],
   [["Redis"], "single", 0],
   [["Redis"], "single-fsync", 1],
   [["Redis"], "single-guarded", 1],
@@ -98,7 +100,7 @@ describe("advice to change a setting", () => {
       decide(["Redis"], { costPerMinuteDown: 0, costPerIncident: 900, failoverMs: 1000 }),
     );
 
-    expect(step).toMatch(/^Turn on fsync\. .*every write on that server is slower.*for the change/);
+    expect(step).toMatch(/^Turn on fsync\. .*every write to Redis is slower.*for the change/);
   });
 
   test("says that our client is for Node.js", () => {

@@ -4,7 +4,7 @@
  * For example, a team has its lock on one Redis. To turn on fsync is one change. Redlock needs other servers and another
  * client, which is two. Each change is work, and is priced as one server. Otherwise any saving would win, however small.
  */
-import { type Candidate, CANDIDATES, OWN_LOCK } from "../candidates.ts";
+import { type Candidate, CANDIDATES, isRedlock, OWN_LOCK } from "../candidates.ts";
 import type { Parameters } from "../evaluation.ts";
 import { isOnlyDatabase } from "../products.ts";
 import { runningOf } from "./team-faults.ts";
@@ -30,8 +30,13 @@ export function changesOf(lock: Candidate, parameters: Parameters): number {
   return Number(changesServers) + Math.min(...fromEach);
 }
 
-/** A team that names Redis and PostgreSQL has its lock on Redis. With PostgreSQL alone, that must hold the lock. */
+/**
+ * A team that names Redlock has its lock there. One that names Redis and PostgreSQL has it on Redis. With PostgreSQL
+ * alone, that must hold the lock.
+ */
 export function presentLocks(parameters: Parameters): readonly Candidate[] {
+  const redlocks = runningOf(parameters).filter(({ name }) => isRedlock(name));
+  if (redlocks.length > 0) return redlocks;
   const locks = runningOf(parameters).filter(
     (running) => running.design !== "database" && !isOnlyDatabase(running, parameters),
   );
