@@ -49,6 +49,20 @@ async function cliRuns(...args: string[]) {
 }
 
 describe("the playground in Chromium", () => {
+  it("keeps the focus when a link or a button removes itself", async () => {
+    const { page } = await open(site);
+    const focused = () => page.evaluate("document.activeElement.id || document.activeElement.tagName");
+
+    await page.getByRole("link", { name: /^Try it/ }).press("Enter");
+    const reset = page.getByRole("button", { name: "Reset all" });
+    await reset.waitFor();
+    expect(await focused()).toBe("MAIN");
+
+    await reset.press("Enter");
+    await reset.waitFor({ state: "detached" });
+    expect(await focused()).toBe("seed");
+  });
+
   it("serves a tour that works by keyboard at 400 px", async () => {
     const server = spawnNode([CLI_SCRIPT, "playground"], { cwd });
     onTestFinished(() => void server.child.kill("SIGKILL"));

@@ -40,7 +40,7 @@ function Playground(): JSX.Element {
   return (
     <div class={isDragging ? "page pg pg-dragging" : "page pg"}>
       <Header route={route} />
-      <main>
+      <main tabIndex={-1}>
         {warnings.length > 0 && (
           <div class="pg-alert" role="alert">
             <strong>Part of this link could not be used</strong>

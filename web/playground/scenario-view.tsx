@@ -130,6 +130,11 @@ function Settings(props: FormProps): JSX.Element {
   const { route, navigate, setup } = props;
   const change = (changes: Partial<Values>): void =>
     navigate({ ...route, changes: { ...route.changes, ...changes } });
+  const reset = (): void => {
+    // The button disappears, so the field before it takes the focus.
+    document.getElementById("seed")?.focus();
+    navigate({ ...route, changes: {} });
+  };
   return (
     <section class="card pg-settings" aria-label="Settings">
       <LockField {...props} />
@@ -162,7 +167,7 @@ function Settings(props: FormProps): JSX.Element {
       </Field>
       <NumberField {...props} control="seed" />
       {Object.keys(route.changes).length > 0 && (
-        <button type="button" onClick={() => navigate({ ...route, changes: {} })}>
+        <button type="button" onClick={reset}>
           Reset all
         </button>
       )}

@@ -72,7 +72,11 @@ function NextSteps({ step, route }: Pick<TourProps, "route"> & { readonly step: 
   const next = TOUR[route.step];
   return (
     <nav class="pg-next" aria-label="Next steps">
-      <a class="pg-try" href={formatRoute({ ...scenario, changes: step.changes })}>
+      <a
+        class="pg-try"
+        href={formatRoute({ ...scenario, changes: step.changes })}
+        onClick={() => document.querySelector("main")?.focus()}
+      >
         <b>Try it</b> {step.question}
       </a>
       <a

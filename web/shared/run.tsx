@@ -81,7 +81,7 @@ function Diagnoses({ run: { diagnoses } }: { readonly run: RunView }): VNode {
               <strong>{isProven ? "Fix:" : "Try:"}</strong> {withCode(fix)}.
             </>
           )}
-          {fixCode.length > 0 && <pre class="source">{fixCode.join("\n")}</pre>}
+          {fixCode.length > 0 && <FixCode text={fixCode.join("\n")} />}
         </div>
       ))}
     </>
@@ -127,6 +127,31 @@ export function Checks({ run: { checks, dataSafe } }: { readonly run: RunView })
 
 export function Command({ text }: { readonly text: string }): VNode {
   const code = useRef<HTMLElement>(null);
+  return (
+    <div class="command">
+      <code ref={code}>{text.split(/( )/).map((word) => (word === " " ? word : <span>{word}</span>))}</code>
+      <CopyButton text={text} source={code} />
+    </div>
+  );
+}
+
+function FixCode({ text }: { readonly text: string }): VNode {
+  const code = useRef<HTMLPreElement>(null);
+  return (
+    <div class="fix-code">
+      <pre class="source" ref={code}>
+        {text}
+      </pre>
+      <CopyButton text={text} source={code} />
+    </div>
+  );
+}
+
+function CopyButton(props: {
+  readonly text: string;
+  readonly source: { readonly current: HTMLElement | null };
+}): VNode {
+  const { text, source } = props;
   const [label = "Copy", setLabel] = useStateFor<string>(text);
   const copy = async (): Promise<void> => {
     try {
@@ -134,16 +159,13 @@ export function Command({ text }: { readonly text: string }): VNode {
       setLabel("Copied");
     } catch {
       // Pages served over plain HTTP have no clipboard access.
-      if (code.current !== null) getSelection()?.selectAllChildren(code.current);
+      if (source.current !== null) getSelection()?.selectAllChildren(source.current);
       setLabel("Selected");
     }
   };
   return (
-    <div class="command">
-      <code ref={code}>{text.split(/( )/).map((word) => (word === " " ? word : <span>{word}</span>))}</code>
-      <button type="button" aria-live="polite" onClick={() => void copy()}>
-        {label}
-      </button>
-    </div>
+    <button type="button" aria-live="polite" onClick={() => void copy()}>
+      {label}
+    </button>
   );
 }
