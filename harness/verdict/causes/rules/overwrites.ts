@@ -5,7 +5,7 @@ import { hasSameOwner } from "../../../evidence/keys/key-owner.ts";
 import { holdsOf, holdsWithValue } from "../../../evidence/leases/holds.ts";
 import { roundOf } from "../../../evidence/rounds.ts";
 import { eventsOf } from "../../../model/history/events-of.ts";
-import { hasCalls, type History } from "../../../model/history/history.ts";
+import type { History } from "../../../model/history/history.ts";
 import { formatMs } from "../../checker.ts";
 import { rulesOf } from "../../workloads/rules.ts";
 import type { KnownRun } from "../claims.ts";
@@ -50,9 +50,10 @@ function isRenewal(history: History, { event, sender }: KeyChange): boolean {
   if (purpose === "acquire") return false;
   if (purpose === "extend" || event.by?.condition === "XX") return true;
   // A timer, as in the elector `renews-with-set`, writes a value that has been granted.
-  if (hasCalls(history.header))
+  if (purpose === "background")
     return holdsWithValue(history, event.value).some(({ granted }) => granted.seq < event.seq);
-  // A service reports no calls and no grants. But its SET NX shows which owner it has taken the key for.
+  if (roundOf(history, event)?.calls?.some(({ kind }) => kind === "acquire") === true) return false;
+  // Real servers do not show the call. But the sender's SET NX shows which owner it has taken the key for.
   return eventsOf(history, "key-set")
     .filter(
       ({ by, resource, seq }) => by?.worker === sender && resource === event.resource && seq < event.seq,
