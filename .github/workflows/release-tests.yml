@@ -11,8 +11,12 @@ permissions:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4]
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
         with:
@@ -21,4 +25,4 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/set-up
       - run: npm ci
-      - run: npm run test:release
+      - run: npm run test:release -- --shard=${{ matrix.shard }}/4
