@@ -1,5 +1,6 @@
 /** The CLI context of the real process. */
 import { isatty, type WriteStream } from "node:tty";
+import { styleText } from "node:util";
 import { createBackend } from "../execution/create-backend.ts";
 import { writeErrorText } from "../report/results/file-errors.ts";
 import { packageVersion } from "../execution/infra/paths.ts";
@@ -63,6 +64,7 @@ function outputTo(stream: NodeJS.WriteStream & { fd: 1 | 2 }, onLost: (reason: s
     },
     isTerminal: isatty(stream.fd),
     columns: columnsOf(stream),
+    styled: (styles, text) => styleText(styles, text, { validateStream: false }),
   };
 }
 

@@ -28,6 +28,7 @@ test("every run that shows a finding ships whole, and no other does", () => {
 test("the report has only the answer, the measurements and what they rest on", () => {
   expect(read("reports/evaluation.md").match(/^#.*/gm)).toEqual([
     "# Lock evaluation",
+    "## Operation and risks",
     "## Can two workers hold the lock?",
     "## All locks",
     "## Databases without a separate lock",

@@ -91,7 +91,9 @@ describe("the restart guard on managed Redis", () => {
 test("a team that does not need its five servers is told to leave them", () => {
   const { text, headline } = answerFor({ alreadyRuns: ["redlock-5", "replicated"] });
 
-  expect(text).toMatch(/Keep managed Redis with a replica. The lock costs 101 a year/);
+  expect(text).toMatch(
+    /Use managed Redis with a replica. The lock then costs 701 a year: 101 for downtime and 600 for the change/,
+  );
   expect(headline).toContain("servers? No: leave Redlock for managed Redis");
 });
 

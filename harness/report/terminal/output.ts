@@ -1,12 +1,15 @@
 /** Where a command prints, and how wide and colourful that may be. */
-import { styleText } from "node:util";
 import { type Layout, type Palette, WIDTH_DEFAULT, WIDTH_MIN } from "../text.ts";
+
+export type Style = "bold" | "dim" | "red" | "green" | "yellow" | "blue" | "magenta" | "cyan";
 
 export interface Output {
   readonly write: (text: string) => void;
   readonly isTerminal: boolean;
   /** `undefined` if the output is not a terminal. */
   readonly columns: number | undefined;
+  /** Absent if the output has no colours. */
+  readonly styled?: (styles: Style[], text: string) => string;
 }
 
 export interface Terminal {
@@ -35,15 +38,15 @@ export function layoutFor({ out, env }: Terminal): Layout {
   return { width, palette: paletteFor(out, env) };
 }
 
-export function paletteFor({ isTerminal }: Output, env: Terminal["env"]): Palette {
-  const isColoured = wantsColour(isTerminal, env);
+export function paletteFor({ isTerminal, styled }: Output, env: Terminal["env"]): Palette {
+  const isColoured = styled !== undefined && wantsColour(isTerminal, env);
   const style =
-    (format: Parameters<typeof styleText>[0]) =>
-    (text: string): string =>
-      isColoured ? styleText(format, text, { validateStream: false }) : text;
+    (...styles: Style[]): Palette["good"] =>
+    (text) =>
+      isColoured ? styled(styles, text) : text;
   return {
     good: style("green"),
-    bad: style(["bold", "red"]),
+    bad: style("bold", "red"),
     notable: style("yellow"),
     faint: style("dim"),
     strong: style("bold"),

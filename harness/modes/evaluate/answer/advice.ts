@@ -25,8 +25,7 @@ const SETTING_CHANGES: Readonly<Record<string, string>> = {
 
 /** Such as `use etcd`, or `turn on fsync`. */
 export function adviceText(lock: Column, parameters: Parameters): string {
-  if (leavesRedlock(lock, parameters)) return `use ${lock.title}`;
-  if (lock.isRunning) return `${verbFor(lock)} ${lock.title}`;
+  if (lock.isRunning) return `${leavesRedlock(lock, parameters) ? "use" : verbFor(lock)} ${lock.title}`;
   if (!keepsServers(lock, parameters)) return `use ${lock.title}`;
   return (
     SETTING_CHANGES[lock.name] ??

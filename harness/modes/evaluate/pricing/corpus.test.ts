@@ -162,7 +162,7 @@ describe("the answer", () => {
     );
 
     expect(conditions.filter((own) => !(own in NEEDS))).toEqual([]);
-    expect(remedyOf(withFsync, /appendfsync/)).toMatch(/^Delay each restart/);
+    expect(remedyOf(withFsync, /appendfsync/)).toMatch(/^Keep a restarted server down/);
     expect(remedyOf(withFsync, /eviction/)).toBe("Give the lock its own Redis");
     expect(remedyOf(decide("poller"), /etcd/)).toContain("Upgrade it");
   });
