@@ -47,6 +47,12 @@ describe.each<[string, (isFaulty: boolean) => string, (strategy: string) => RunP
   });
 });
 
+test("a lock that is not renewed after a loss is told to start a new renewal", () => {
+  const plan = planOf(moduleOf(locks.remembersLostRenewal(true)), { schedule: "hold-after-loss" });
+
+  expect(checkSchedule(plan).causes[0]?.fix).toMatch(/^Start a new renewal at every grant/);
+});
+
 test("a fair lock may store the value of another waiter", () => {
   const client = { callers: [{ delayMs: 40, resources: ["orders"] }] };
   const waiter = { waitMs: 2000, workMs: 100, acquireCount: 3, grantsMax: 0 };

@@ -76,7 +76,7 @@ const ROWS = {
   "owner-is-process": { causes: ["shared-owner", "reused-value"] },
   "owner-is-time": { causes: ["constant-value", "shared-owner"] },
   "undo-by-del": { causes: ["unchecked-delete"] },
-  "keeps-polling": { needs: GIVES_UP, causes: ["orphan-renewal", "late-attempt"] },
+  "keeps-polling": { needs: GIVES_UP, causes: ["orphan-renewal", "late-attempt", "missing-undo"] },
   "wait-falls-through": { needs: GIVES_UP, causes: ["minority-grant"] },
   /** Its first call loads a script, and it keeps that promise even if it rejects. */
   "first-call": { needs: { release: ["sha"] }, causes: ["cached-error"] },

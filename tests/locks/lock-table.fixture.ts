@@ -650,6 +650,8 @@ const ROWS = {
   "keeps-polling": {
     ...ofFamily("keeps-polling", { retry: "fixed" }),
     cause: "late-attempt",
+    // Its time limit can pass while the reply of a winning attempt is on its way.
+    also: ["missing-undo"],
     line: LINE.FAMILY_SET,
     schedule: "second-caller",
     fix: /retry loop/,

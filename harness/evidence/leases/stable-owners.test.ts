@@ -49,6 +49,18 @@ test.each([
   expect(withStableOwners(history).findLast((event) => "value" in event)).toMatchObject({ value: owner });
 });
 
+test("a late extension does not make a second caller's key its own", () => {
+  const history = historyOf([
+    keySet(0, "A", "first", { owner: "W1" }),
+    GRANT,
+    [900, { kind: "extend-invoked", worker: "W1", call: "W1#2", hold: "W1/1", ttlMs: 1000 }],
+    keySet(1100, "A", "second", { owner: "W1" }),
+    keySet(1101, "A", "renewed", { owner: "W1" }),
+  ]);
+
+  expect(withStableOwners(history).at(-1)).toMatchObject({ kind: "key-set", value: "v-renewed" });
+});
+
 const RELEASE: At = [290, { kind: "release-invoked", worker: "W1", call: "W1#2", hold: "W1/1" }];
 const NEXT_GRANT: At = [302, { kind: "acquire-granted", ...CALL, call: "W1.2#1", hold: "W1.2/1" }];
 

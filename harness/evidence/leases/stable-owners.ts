@@ -3,6 +3,7 @@
  * `9f2c41d7:1790000001321`. Both values must count as one owner, or each renewal would look like a new holder.
  *
  * A value belongs to the caller that first sent it. So what the two values say does not matter, only who sent them.
+ * The test locks are `json-owner`, `dated-owner` and `rotating-owner`. stable-owners.test.ts has each exception.
  */
 import { type EventOf, type HistoryEvent, isDetail } from "../../model/history/event.ts";
 import { eventsOf } from "../../model/history/events-of.ts";
@@ -32,7 +33,8 @@ export function withStableOwners(history: History): readonly HistoryEvent[] {
   const halfwayDeletes = new Set<HistoryEvent | undefined>();
   for (const replacement of replacementsIn(history)) {
     const { old, next, write } = replacement;
-    if (isSentByHolder(history, replacement)) firstValues.set(next.value, firstValueOf(old.value));
+    if (isSentByHolder(history, replacement, firstValueOf(old.value)))
+      firstValues.set(next.value, firstValueOf(old.value));
     if (firstValueOf(next.value) !== firstValueOf(old.value)) continue;
     rewriteSeqs.add(write.seq);
     halfwayDeletes.add(deleteJustBefore(history, replacement));
@@ -51,11 +53,18 @@ export function withStableOwners(history: History): readonly HistoryEvent[] {
   });
 }
 
-/** Whether the caller that held the lock sent the new value, and nobody else ever did. */
-function isSentByHolder(history: History, replacement: Replacement): boolean {
+/**
+ * Whether the caller that held the lock sent both values. The history names each command's process, and the last
+ * grant shows which of its callers held the lock.
+ * @param firstValue the value that the old key's lease began with.
+ */
+function isSentByHolder(history: History, replacement: Replacement, firstValue: string): boolean {
   const { old, next, write } = replacement;
   const grant = runningGrant(history, write);
   if (grant === undefined || sendersOf(history, old)[0] !== grant.worker) return false;
+  // A late extension may overwrite the key of a second caller, whose own grant is still on its way.
+  const grantedMs = grant.atMs + history.header.nodeStampUncertaintyMs;
+  if (livesOf(history, firstValue).every(({ fromMs }) => fromMs > grantedMs)) return false;
   // The test lock `rewriting` stores the same word in each of its leases.
   const creations = livesOf(history, next.value).flatMap((key) => writesOf(history, key).slice(0, 1));
   const isOfOneLease = creations.every((creation) => latestGrant(history, creation) === grant);
@@ -89,8 +98,8 @@ function runningGrant(history: History, write: ExpiryWrite): Grant | undefined {
 }
 
 /**
- * A timer has no call, and real servers do not show which call sent a command. So if another caller of the process was
- * waiting, the value may be its own. It is not if it replaced the old one in one step, and gave that caller no lock.
+ * A timer has no call, and real servers do not show which call sent a command. So the new value may be that of a waiting
+ * caller in the same process. A value is still the holder's if it replaced the old one in one step, and the waiter then got no lock.
  */
 function mayBeWaiters(history: History, replacement: Replacement, grant: Grant): boolean {
   const { old, next, write } = replacement;

@@ -17,7 +17,7 @@
  */
 import { listText } from "../../model/list-text.ts";
 import { wasReplaced } from "../redis/lost-support.ts";
-import { changeOf, endingOf, isKeyEvent } from "../../evidence/keys/key-change.ts";
+import { changeOf, endingOf, isKeyEvent, isByRival } from "../../evidence/keys/key-change.ts";
 import { writesOf } from "../../evidence/keys/key-writes.ts";
 import { knownOf } from "../../evidence/known.ts";
 import { type Hold, holdsByValue } from "../../evidence/leases/holds.ts";
@@ -375,6 +375,7 @@ const ROWS = {
     tolerated: twoHolders("slow-link", "new value per attempt"),
     change: (change, { history }) =>
       isOwnDelete(change) &&
+      !isByRival(change) &&
       change.event.atMs < (change.hold?.granted.atMs ?? 0) &&
       `${facts.changeText(history, change)}, and a later attempt was granted with the same value`,
   },

@@ -78,7 +78,7 @@ export function findIgnoredWins(history: History): readonly Evidence[] {
   const toMs = Math.min(...keys.map((key) => key.toMs));
   const sentence = `a waiter's acquire gave up at ${formatMs(failed.atMs)} ms, although its last attempt had set the key. That key stayed until ${formatMs(toMs)} ms`;
   const seqs = [call.invoked.seq, ...keys.flatMap((key) => key.seqs), failed.seq];
-  return [{ code: "ignored-win", property: "liveness", sentence, fromMs: failed.atMs, toMs, seqs }];
+  return [{ code: "ignored-win", sentence, fromMs: failed.atMs, toMs, seqs }];
 }
 
 /** Whether the worker later shortened the key's life, or sent anything but its attempt again. */

@@ -48,7 +48,7 @@ function wrongTouch(history: History, change: KeyChange): Evidence | undefined {
   const lease = hold !== undefined && isLeased(history, hold, event) ? hold : undefined;
   const claimedValue = "claimedValue" in event ? event.claimedValue : "";
   const forOther = `on behalf of ${ownerOf(history, claimedValue)}`;
-  // Our own clients never change a key for another value. A user's lock may, once the key's lease is over.
+  // Only our own clients report their votes. They must never change a key for another value, even after its lease.
   if (check === "other-value" && knownOf(history).hasVotes)
     return keyChangeEvidence("foreign-change", change, forOther);
   if (lease === undefined) return undefined;

@@ -61,6 +61,9 @@ function tableMarkdown({ headings, figures, comparison, highlighted }: Decision)
   return rows.length === 0 ? [] : markdownTable(head, rows);
 }
 
+const ONE_JUMP =
+  "The trials move the clock of one server. Our coordinator can miss a jump of several clocks.";
+
 function risksSection({ headings, figures, operations, risks, comparison }: Decision): readonly Lines[] {
   const { rest } = lockTable(headings, figures, comparison.parameters);
   const riskRows = risks.map(({ label, cells }) => [
@@ -68,7 +71,7 @@ function risksSection({ headings, figures, operations, risks, comparison }: Deci
     ...cells.map(({ text }) => text),
   ]);
   const table = markdownTable(["", ...headings], [...rest, ...operations, ...riskRows]);
-  return headings.length === 0 ? [] : [[`## ${OPERATION_HEADING}`], table];
+  return headings.length === 0 ? [] : [[`## ${OPERATION_HEADING}`], table, [ONE_JUMP]];
 }
 
 function matrixSection({ parameters }: Evaluation, candidates: readonly CandidateResult[]): readonly Lines[] {

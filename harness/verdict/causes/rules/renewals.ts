@@ -91,13 +91,15 @@ const COUNT_RENEWAL_VOTES =
   "Keep renewing for as long as a majority of the nodes confirms. Count an error or a timeout as one lost vote: give each command a timeout, and use Promise.allSettled, not Promise.all";
 const RENEW_AFTER_WAIT =
   "Count the lease from just before the attempt that succeeded, and not from the first attempt. Renew it however long the wait was. If a library does the counting, turn its retries off, and retry the whole call yourself";
+const RENEW_AFTER_LOSS =
+  "Start a new renewal at every grant. If the lock remembers that a name is being renewed, forget that when the lease is lost too";
 const RENEW_AFTER_ERROR =
   "Catch the error of each renewal inside the loop, and renew again while the key lasts. Or stop the work when the renewals end";
 const SHOW_SIGNAL =
   "If the lock already tells its holder to stop, pass that on to the lab: as `signal` in a module, or as `lost` from an adapter";
 
 /**
- * The cited events tell the reasons of stopped-renewals.ts apart: the call, the end of the errors, a late renewal,
+ * The cited events tell the reasons of stopped-renewals.ts apart: the call, an earlier grant, the end of the errors, a late renewal,
  * a fault of a minority, or none of those.
  */
 export function stoppedRenewal(
@@ -106,6 +108,9 @@ export function stoppedRenewal(
 ): Observed | false {
   if (code !== "stopped-renewal") return false;
   if (events[0]?.kind === "acquire-invoked") return { cause: sentence, seqs, fix: RENEW_AFTER_WAIT };
+  const [first, second] = events;
+  if (first?.kind === "acquire-granted" && second?.kind === "acquire-granted")
+    return { cause: sentence, seqs, fix: RENEW_AFTER_LOSS };
   if (events.some(({ kind }) => kind === "release-returned"))
     return { cause: sentence, seqs, fix: STOP_OWN_RENEWAL };
   const afterError = isElection(history) ? RENEW_AFTER_ERROR : `${RENEW_AFTER_ERROR}. ${SHOW_SIGNAL}`;
