@@ -69,7 +69,7 @@ import { grantFromMemory, isOwnDelete, ownDelete, sameValue } from "./rules/chec
 import { lateRenewalFix, overwrite } from "./rules/overwrites.ts";
 import { racingDelete, uncheckedDelete } from "./rules/unchecked-deletes.ts";
 import { refusedAcquireExtends, uncheckedExtension } from "./rules/unchecked-extensions.ts";
-import { blockedByOwnAttempts, citesBlockedCall, leftoverAttempt } from "./rules/failed-attempts.ts";
+import { blockedByOwnAttempts, citesUndisturbedCall, leftoverAttempt } from "./rules/failed-attempts.ts";
 import { driftBeyondAllowance, expiryByFastClock } from "./rules/clock-drift.ts";
 import type { Situation } from "../../model/faults/situations.ts";
 import { unloadedScripts } from "../../evidence/lost-scripts.ts";
@@ -442,7 +442,7 @@ const ROWS = {
     mistake: "a failed attempt leaves its key behind",
     fix: "Undo a failed attempt: send the release with its owner value to each node that you asked, even after a timeout or a broken connection",
     culprit: lines.firstWrite,
-    severity: (cited, run) => (citesBlockedCall(cited) ? "bug" : bugIfPromised("cleanup")(cited, run)),
+    severity: (cited, run) => (citesUndisturbedCall(cited) ? "bug" : bugIfPromised("cleanup")(cited, run)),
     tolerated: { fault: "slow-link", harm: "key is left", remedy: "undo a failed acquire" },
     evidence: (evidence, run) => blockedByOwnAttempts(evidence, run) ?? leftoverAttempt(evidence, run),
   },

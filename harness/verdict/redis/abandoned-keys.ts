@@ -77,7 +77,7 @@ export function findIgnoredWins(history: History): readonly Evidence[] {
   if (keys.length < history.header.quorum) return [];
   const toMs = Math.min(...keys.map((key) => key.toMs));
   const sentence = `a waiter's acquire gave up at ${formatMs(failed.atMs)} ms, although its last attempt had set the key. That key stayed until ${formatMs(toMs)} ms`;
-  const seqs = [call.invoked.seq, ...keys.flatMap((key) => key.seqs), failed.seq];
+  const seqs = [...keys.flatMap((key) => key.seqs), failed.seq];
   return [{ code: "ignored-win", sentence, fromMs: failed.atMs, toMs, seqs }];
 }
 

@@ -77,5 +77,6 @@ function isInTime({ atMs }: ExpiryWrite, { returned }: AcquireCall, { header }: 
   return (returned?.moment.atMs ?? Infinity) - atMs <= header.nodeTimeoutMs;
 }
 
-/** Whether the evidence starts at an acquire that no fault had disturbed. */
-export const citesBlockedCall = ({ events }: Cited): boolean => events[0]?.kind === "acquire-invoked";
+/** Whether no fault disturbed the acquire. `blockedByOwnAttempts` then cites the call first, and an ignored win its key. */
+export const citesUndisturbedCall = ({ events: [first] }: Cited): boolean =>
+  first?.kind === "acquire-invoked" || first?.kind === "key-set";
