@@ -290,7 +290,7 @@ test("an evaluation has a bar for each lock, which says if a part of its cost is
   await page.getByLabel("Faults per server").fill("4");
   await page.getByLabel("Cost of a minute").fill("10000000");
   await page.locator("#answer strong").waitFor();
-  expect(await totals()).toEqual(await page.locator(".sums tr:last-child td").allTextContents());
+  expect(await totals()).toEqual(await page.locator(".sums td:last-child").allTextContents());
   expect(await page.locator("#answer strong").textContent()).toBe(
     `${await page.locator("#bars .choice .total").textContent()} a year`,
   );

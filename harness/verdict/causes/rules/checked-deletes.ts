@@ -1,4 +1,5 @@
 /** Explains a delete that passed its owner check, and still removed the key of a running lease. */
+import { actOf } from "../../../evidence/commands/command-table.ts";
 import { isByRival, type KeyChange } from "../../../evidence/keys/key-change.ts";
 import { livesOf } from "../../../evidence/keys/key-lives.ts";
 import { sendersOf } from "../../../evidence/keys/key-writes.ts";
@@ -57,6 +58,9 @@ export function grantFromMemory(history: History, { event, hold }: KeyChange): M
 
 export function ownDelete(change: KeyChange, { history }: KnownRun): Observed | false {
   if (!isOwnDelete(change) || grantFromMemory(history, change) !== undefined) return false;
+  if (isUndoOfMinority(history, change)) return false;
+  // `duration-as-time` sets an expiry in the past, which is a wrong expiry and no delete.
+  if (actOf(change.event.by?.command) === "expire") return false;
   const abandoned = releaseDuringJob(history, change);
   if (abandoned !== undefined) return abandoned;
   const how = change.check === "value" ? "with the owner's value and during the lease" : "during the lease";
@@ -65,13 +69,21 @@ export function ownDelete(change: KeyChange, { history }: KnownRun): Observed | 
   return { cause, seqs: change.seqs, ...(fix !== undefined && { fix }) };
 }
 
+/** The wrapper `fails open` must undo an attempt that too few nodes stored. Its mistake is that it goes on. */
+function isUndoOfMinority(history: History, { hold }: KeyChange): boolean {
+  const storerCount = new Set(livesOf(history, hold?.value).map(({ node }) => node)).size;
+  return storerCount > 0 && storerCount < history.header.quorum;
+}
+
 /** A `withLock` returned before its job ended: at once, or after a timeout (failed-jobs.extended.test.ts). */
 function releaseDuringJob(history: History, change: KeyChange): Observed | undefined {
   const { event, hold, sender, seqs } = change;
   const command = commandOf(history, event);
   if (hold === undefined || command === undefined || sender !== hold.worker) return undefined;
-  if (jobStep(history, hold.id, "abandoned") === undefined) return undefined;
   const afterMs = sentAtMs(command) - hold.granted.atMs;
+  // The wrapper `no await` has a client that writes at the end of a tick, just after the lab has noted the grant.
+  const isSentAsWorkBegins = command.calls?.length === 0 && afterMs === 0;
+  if (!isSentAsWorkBegins && jobStep(history, hold.id, "abandoned") === undefined) return undefined;
   const cause = `${changeText(history, change)}, while the job was still running`;
   if (afterMs <= history.header.nodeTimeoutMs) return { cause, seqs, fix: AWAIT_WORK };
   return {
