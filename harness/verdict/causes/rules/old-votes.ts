@@ -6,6 +6,7 @@ import { isScript } from "../../../evidence/commands/command-table.ts";
 import type { KeyLife } from "../../../evidence/keys/key-life.ts";
 import { keysOf } from "../../../evidence/keys/key-lives.ts";
 import { type ExpiryWrite, writesOf } from "../../../evidence/keys/key-writes.ts";
+import type { Hold } from "../../../evidence/leases/holds.ts";
 import { type CommandRun, roundOf, roundsIn, sentAtMs } from "../../../evidence/rounds.ts";
 import type { History } from "../../../model/history/history.ts";
 import type { Loss } from "../facts.ts";
@@ -13,7 +14,7 @@ import { lastAttempt } from "../replies.ts";
 
 export function hasOldVote(history: History, { hold, grant, vote }: Loss): boolean {
   if (grant?.kind !== "acquire-granted" || vote === undefined) return false;
-  const attemptMs = lastAttemptMs(history, vote) ?? grant.attemptedAtMs ?? 0;
+  const attemptMs = lastAttemptMs(history, vote) ?? reportedAttemptMs(history, hold);
   const isNew = (key: KeyLife): boolean =>
     writesOf(history, key).some(({ atMs }) => attemptMs <= atMs && atMs <= grant.atMs);
   return vote.atMs < attemptMs && keysOf(history, hold).filter(isNew).length < history.header.quorum;
@@ -44,4 +45,15 @@ function lastPassMs(commands: readonly CommandRun[]): number {
   const repeated = [...Map.groupBy(commands, ({ node }) => node).values()].flatMap((all) => all.at(-2) ?? []);
   const earlierPassMs = Math.max(...repeated.map(sentAtMs));
   return Math.min(...commands.map(sentAtMs).filter((sentMs) => sentMs > earlierPassMs));
+}
+
+/** The mutant of S28 records no commands, but reports its votes. Its last attempt began at most one round trip before its last key. */
+function reportedAttemptMs(history: History, hold: Hold): number {
+  const votes = hold.votes?.filter((vote) => vote.kind === "granted") ?? [];
+  const keys = keysOf(history, hold).filter(({ fromMs }) => fromMs <= hold.granted.atMs);
+  const setMsOn = (node: string): number => keys.findLast((key) => key.node === node)?.fromMs ?? 0;
+  const startsMs = votes.map(
+    ({ node, roundTripMs }) => setMsOn(node) - roundTripMs - history.header.nodeStampUncertaintyMs,
+  );
+  return Math.max(hold.grant.attemptedAtMs ?? 0, ...startsMs);
 }
