@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import type { Decision } from "../../harness/modes/evaluate/answer/decision.ts";
 import { totalText } from "../../harness/modes/evaluate/answer/figures.ts";
 import { capital, money, priceText } from "../../harness/modes/evaluate/answer/phrases.ts";
+import { isPresent } from "../../harness/modes/evaluate/answer/plan.ts";
 import type { Parameters } from "../../harness/modes/evaluate/evaluation.ts";
 import {
   atLowDamage,
@@ -59,7 +60,7 @@ export function CostBars({ comparison: { columns, parameters, choice }, highligh
       {columns.map((column) => (
         <div class={column.name === highlighted?.name ? "lock choice" : "lock"}>
           <span>
-            {capital(column.title)} {column.isRunning && <span class="tag">you run this today</span>}
+            {capital(column.title)} {isPresent(column) && <span class="tag">you run this today</span>}
           </span>
           <Bar
             parts={drawn.includes(column) ? knownParts(column, parameters) : []}
